@@ -134,7 +134,8 @@ class Baseline:
         self.small_memories: Dict[int, Any] = {}  # the first bytes of storages and arrays, until they change
         self.sight = sight
         has_process = has_modules and sight.is_complete
-        self.classes = names.all_classes() if has_process else {}
+        # nanobind reports its classes as leaks if somebody holds them as the process ends.
+        self.classes = weakref.WeakValueDictionary(names.all_classes() if has_process else {})
         self.settings = settings.read() if has_process else {}
         self._packages = set(sys.modules)
         if has_process:

@@ -111,7 +111,7 @@ class Capture(Nodes):
         if before and data.numel() > SMALL_BYTES and memory.checksum(data) == before:
             self.constants[key] = entry, data, before
             return None
-        first = self._baseline.small_memories.get(key)
+        first = self._baseline.small_memories.get(key)  # None once it has changed
         if first is not None and torch.equal(first, data):
             self._small_constants.append(self.path(entry))  # The blob is only for an export of the model.
         elif first is not None:

@@ -123,8 +123,14 @@ def data_of_class(kind: Any) -> Dict[str, Any]:
             if not hasattr(type(each), "__get__") and name != "_abc_impl"}
 
 
-def read(value: Any) -> Dict[str, Any]:
-    """The result may be the object's own dictionary: do not change it."""
+@cached
+def _is_built_in(kind: type) -> bool:
+    return issubclass(kind, (type, ModuleType, *_BOUND)) or any(kind is each for each in (
+        FunctionType, MethodType, staticmethod, classmethod, functools.partial, memoryview,
+        torch_private.SCRIPT_MODULE))
+
+
+def _read_built_in(value: Any) -> Dict[str, Any]:
     kind = type(value)
     if kind is FunctionType:
         return _read_function(value)
@@ -140,8 +146,14 @@ def read(value: Any) -> Dict[str, Any]:
         return {"__func__": value.__func__}
     if kind is functools.partial:
         return {"func": value.func, "args": value.args, "keywords": value.keywords}
-    if issubclass(kind, (type, ModuleType)):
-        return _public(vars(value))
+    return _public(vars(value))
+
+
+def read(value: Any) -> Dict[str, Any]:
+    """The result may be the object's own dictionary: do not change it."""
+    kind = type(value)
+    if _is_built_in(kind):
+        return _read_built_in(value)
     found = own_dictionary(value)
     for name, slot in slot_descriptors(kind).items():
         try:

@@ -260,6 +260,8 @@ class Nodes:
         return ["new", number]
 
     def _young(self, value: Any, kind: type) -> Any:
+        if kind is list or kind is dict:  # Most young objects are these.
+            return self._new(value, lambda _: ["object", name_class(kind), self._items(value, None), {}])
         how = self._sight.kind(value, True)
         if kind is bytes and len(value) > _BLOB_BYTES and self._is_complete:
             return ["bytes", self._blob(memory.bytes_as_tensor(value))] if self._fits(len(value)) else KEEP
@@ -477,13 +479,14 @@ class Nodes:
         known = self.storages.get(storage._cdata)
         if known:
             return ["base", self.path(known[1])] if known[0] == "base" else known
-        span = storage.data_ptr(), storage.nbytes()
-        if self._is_complete and span[1] and storage.device.type == "cpu" and not storage.resizable():
+        size = storage.nbytes()
+        if self._is_complete and size and not storage.resizable() and storage.device.type == "cpu":
+            span = storage.data_ptr(), size
             array = self._old_arrays.find(span[0], sum(span))  # torch.from_numpy() shares the memory.
             array = self._young_memories.setdefault(span, tensor) if array is None else array
             if not isinstance(array, torch.Tensor) and array.flags.writeable:
-                return ["of array", self._inner(array), span[0] - arrays.address(array), span[1]]
-        if tensor.numel() and not span[1] or not self._fits(span[1], storage.device):
+                return ["of array", self._inner(array), span[0] - arrays.address(array), size]
+        if tensor.numel() and not size or not self._fits(size, storage.device):
             return None
         return self.storages.setdefault(
             storage._cdata, ["new", str(storage.device), self._blob(memory.storage_bytes(storage))])
