@@ -212,11 +212,12 @@ def arrays():
     model, optimizer = begin()
     ring, weights = numpy.zeros(2400).reshape(600, 4), model[0].bias.detach()
     records, things = numpy.zeros(STEPS, [("step", "i4"), ("loss", "f4")]), numpy.empty(STEPS, object)
-    masked, late = numpy.ma.masked_all(STEPS), None
+    masked, mapped, late = numpy.ma.masked_all(STEPS), numpy.frombuffer(mmap.mmap(-1, 8)), None
     for step in range(STEPS):
         loss = train(model, optimizer)
         records[step], things[step], masked[step] = (step, loss), [step], loss
         things[0].append(step)
+        mapped += loss
         if step == 4:
             young, shared = numpy.zeros((3, 5), order="F"), numpy.zeros(3)
             late = types.SimpleNamespace(
@@ -232,7 +233,7 @@ def arrays():
             late.tensor += 1
             late.other += 1
             late.records.step += 1
-    return model, ring.sum(0), records, things, masked, vars(late), late.young.strides
+    return model, ring.sum(0), records, things, masked, mapped, vars(late), late.young.strides
 
 
 def tables():
@@ -439,11 +440,11 @@ def uncopyable():
                                                         daemon=True)]
     envs[0].start()
     server = subprocess.Popen(["sleep", "60"])
-    board, unused = numpy.frombuffer(mmap.mmap(-1, 8)), mmap.mmap(-1, 8)
+    board, unused = numpy.frombuffer(mmap.mmap(-1, 1 << 27)), mmap.mmap(-1, 8)
     draw, parser = (index for index in itertools.count()).__next__, None
     for step in range(6):
         train(model, optimizer)
-        board += draw()
+        board[0] += draw()
         if step == 3:
             parser = {"late": __import__("argparse").ArgumentParser()}
     envs[0].kill(), server.kill()

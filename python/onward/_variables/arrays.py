@@ -49,12 +49,6 @@ def owner_of(array: Any) -> Any:
     return array.obj if type(array) is memoryview else array
 
 
-def shows_file(array: Any) -> bool:
-    while issubclass(type(array), _numpy().ndarray) and not isinstance(array, _numpy().memmap):
-        array = array.base
-    return isinstance(array, _numpy().memmap)
-
-
 def address(array: Any) -> int:
     return plain(array).__array_interface__["data"][0]
 

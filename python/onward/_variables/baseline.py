@@ -8,7 +8,6 @@ import contextlib
 import ctypes
 import functools
 import hashlib
-import mmap
 import pickle
 import sys
 import types
@@ -262,12 +261,8 @@ class Baseline:
             entry.version = memory.count_changes(tensor)
 
     def _visit_array(self, entry: Entry, array: Any) -> Any:
-        """Returns the objects in the array. A writable mapping behind it gets an entry, too."""
+        """Returns the objects in the array."""
         if not memory.is_watched(array):
-            owner = arrays.owner_of(array)
-            if self.sight.is_complete and array.flags.writeable and type(owner) is mmap.mmap \
-                    and not self.find(owner) and not arrays.shows_file(array):
-                self._add(entry, (FIELD, "base"), owner)
             return arrays.objects_in(array) if array.dtype.hasobject and self.sight.is_complete else None
         if array.nbytes > SMALL_BYTES:
             entry.mark = memory.checksum(memory.array_bytes(array))

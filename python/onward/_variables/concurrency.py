@@ -10,6 +10,7 @@ from typing import Any, Callable, Dict, Optional
 import torch
 
 from .._torch import torch_private
+from . import open_files
 from .rows import Calls, cached, find_row
 
 QUEUES = (queue.Queue, queue.SimpleQueue)
@@ -198,6 +199,8 @@ _COMPLAINTS: Dict[Any, Callable[[Any], Any]] = {
     "multiprocessing.BaseProcess": lambda child: not child._closed and child._popen and child.is_alive()
     and _CHILD,
     "multiprocessing.BaseProxy": lambda _: "stands for an object that another process has",
+    "mmap.mmap": lambda mapping: open_files.is_too_large(mapping)
+    and "is a mapping that is too large to copy",
     "concurrent.Future": lambda future: not future.done() and _UNFINISHED,
     "multiprocessing.ApplyResult": lambda result: not result.ready() and _UNFINISHED,
 }

@@ -231,7 +231,8 @@ class Maker:
         array = self._made[number] = arrays.as_class(plain, self._class(name, live))
         if data[0] == "objects":
             arrays.put_objects(plain, self._item_values(None, data))
-        self._load_fields(array, {}, nodes, None)
+        for field, each in self._field_values({}, nodes, None).items():
+            fields.write(array, field, each)
         if not is_writable:
             array.flags.writeable = False
         return array

@@ -147,6 +147,16 @@ def _get_mapping(mapping: Any) -> Any:
     return origin, len(mapping), mapping.tell(), data
 
 
+def is_too_large(mapping: Any) -> bool:
+    """Whether only memory has its bytes, and a copy leaves them out."""
+    if mapping.closed or len(mapping) <= _MOST_COPIED:
+        return False
+    origin = getattr(mapping, "onward_origin", None)
+    with memoryview(mapping) as view:
+        return not view.readonly and (
+            not origin or origin[2] == _module("mmap").ACCESS_COPY or origin[0].startswith("/dev/"))
+
+
 def _put_mapping(mapping: Any, state: Any) -> None:
     if state and not mapping.closed:
         if len(mapping) != state[1]:

@@ -11,7 +11,6 @@ import gc
 import hashlib
 import inspect
 import io
-import mmap
 import pickle
 import random
 import re
@@ -289,10 +288,6 @@ def _glance(value: Any, depth: int = 0) -> Any:
 def fingerprint(value: Any, is_watched: Callable[[Any], Any]) -> Optional[Any]:
     """Returns a value that changes if the object does, in this process. None: a change cannot be seen."""
     kind = type(value)
-    if issubclass(kind, mmap.mmap):
-        with contextlib.suppress(ValueError), memoryview(value) as data:
-            return data.readonly or zlib.crc32(data)
-        return True  # The mapping is closed.
     if "hash" in kind.__module__ and hasattr(kind, "digest"):
         with contextlib.suppress(TypeError):
             return hashlib.blake2b(value.digest()).digest()

@@ -7,7 +7,7 @@ import torch
 
 from .._ranks.world import FRAMEWORKS
 from .._torch import torch_private
-from . import choices, fields, settings
+from . import arrays, choices, fields, settings
 from .fields import is_flat, items_of
 from .ownership import is_own_file, is_own_module
 from .rules import CONTAINERS, SCALARS, Kind, kind_of
@@ -46,6 +46,8 @@ class Sight:
         named, shell = fields.read(value), shell_row(type(value))
         if shell and shell.hidden:
             return {name: each for name, each in named.items() if name not in shell.hidden}
+        if kind_of(type(value)) is Kind.ARRAY and type(owner := arrays.owner_of(value)).__name__ == "mmap":
+            return {**named, "mapping": owner}  # The mapping has the array's bytes.
         hooks = issubclass(type(value), torch.Tensor) and torch_private.hooks_of(value)
         return {**named, **hooks} if hooks else named
 
