@@ -40,6 +40,7 @@ def _fork(folder, variables, work):
         return child
     status = 1
     try:
+        os.setpgid(0, 0)
         os.chdir(folder)
         os.environ.update(variables)
         for stream, name in ((1, "out"), (2, "err")):
@@ -120,6 +121,8 @@ class Task:
                     [memory],
                 )
                 outcome = self._serve(connection, memory, saves, stop)
+        os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT)
+        os.killpg(child, signal.SIGKILL)  # A keeper ends the loading processes of a killed rank, too.
         outcome.status, outcome.result = os.waitpid(child, 0)[1], self._result(self.work)
         os.close(memory)
         return outcome

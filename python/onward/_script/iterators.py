@@ -19,7 +19,6 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 import torch
 from torch.utils.data import DataLoader
 
-from .._variables.baseline import LONG
 from .._variables.fields import ABSENT, own_dictionary
 from .._variables.restore import Mismatch
 from .._variables.rules import Kind, kind_of
@@ -33,7 +32,6 @@ _PLAIN = frozenset(type(iter(each)) for each in _SAMPLES) | {type(reversed([])),
 _CONTAINERS = (list, tuple, range, dict, set, str)
 _TRANSPARENT = (enumerate, zip, map, itertools.islice)  # These take one item of each source for their own.
 _MOST_NOTES, _MOST_RECORDS, _PROGRESS_S, _RUN = 64, 256, 5.0, 1024
-_HOLDER_DEPTH = 4
 _QUEUE_S = 600.0  # for one item of a thread
 _numbers = itertools.count(1)
 
@@ -72,14 +70,6 @@ def _set_epochs(samplers: List[Any], epochs: List[Any]) -> None:
         sampler.epoch = epoch
 
 
-def _list_parts(value: Any) -> List[Any]:
-    """Returns the iterators that an iterator may take its items from."""
-    parts = gc.get_referents(value) if type(value) in (GeneratorType, *_TRANSPARENT) else \
-        list(own_dictionary(value).values())
-    parts += [inner for each in parts if type(each) in (list, tuple) and len(each) <= LONG for inner in each]
-    return [each for each in parts if hasattr(type(each), "__iter__") and type(each) not in _CONTAINERS]
-
-
 def _taker(iterator: Any) -> Callable[[], Any]:
     return functools.partial(iterator.get, timeout=_QUEUE_S) if isinstance(iterator, queue.Queue) else \
         iterator.__next__
@@ -99,8 +89,9 @@ class Record:
         self.trains = False  # Steps end within its pulls, so it is a generator that place.py follows.
         self.number = next(_numbers)
         self.outer: Optional[int] = None  # the number of the record within whose pull its newest one was
+        self.count_before_outer = 0
         self.outlives = False  # It has served several such records.
-        self.maker: Callable[[], Any] = lambda: None  # the record whose pull has made it
+        self.makers: List[Any] = []  # the records whose pull has made it, held weakly
         self.is_plain_loader = False  # DataLoader's own code has made it from `origin`.
         self.opening: Any = None  # the generators' states and the samplers' epochs before it was made
         self.notes: Dict[int, Any] = {}  # the states before each pull that changed them
@@ -194,8 +185,7 @@ class Iterators:
         if self.met[0] != self.step:
             self.met = [self.step, {}]
         record.ordinal = self.met[1][record.name] = self.met[1].get(record.name, -1) + 1
-        if self._pulling:
-            record.maker = weakref.ref(self._pulling[0])
+        record.makers = list(map(weakref.ref, self._pulling))
         return record
 
     def _record(self, iterator: Any) -> Record:
@@ -227,9 +217,10 @@ class Iterators:
         if outer:
             records = [record for record in records if record not in outer]
             for record in records:
-                record.outlives |= record.outer not in (None, outer[0].number)
-                record.outer = outer[0].number
-            notes = notes and own.outlives and own in records
+                if record.outer != outer[0].number:
+                    record.outlives |= record.outer is not None
+                    record.outer, record.count_before_outer = outer[0].number, record.count
+            notes = notes and (own.outlives or own.count == 0 and bool(own.loaders)) and own in records
         else:
             self._has_opened, self._nested, own.outer = False, [], None
         for record in records:
@@ -352,29 +343,24 @@ class Iterators:
         return [each for each in self._records.values()
                 if (each.step, each.name) == (step, name) and each.get() is not None]
 
-    def counted_ones(self) -> List[Any]:
-        return [each.get() for each in self._records.values()]
+    def list_replayed(self, loops: List[Any]) -> List[Any]:
+        return [*(each.iterator for each in loops),
+                *(each.get() for each in self._records.values() if self._is_replayed(each, loops))]
 
-    def _find_holder(self, iterator: Any, loops: List[Any]) -> Optional[Record]:
-        """Returns the record of an object that has the iterator in a field, and whose items are counted."""
-        for record in (*(loop.pulls.records[0] for loop in loops if loop.pulls), *self._records.values()):
-            held = [record.get()]
-            for _ in range(_HOLDER_DEPTH):
-                held = [inner for each in held for inner in _list_parts(each)]
-                if any(each is iterator for each in held):
-                    return record
-        return None
+    @staticmethod
+    def _is_replayed(record: Record, loops: List[Any]) -> bool:
+        """Outside of a running loop, a wrapper such as zip is copied by its protocol, and an object by its
+        fields."""
+        iterator = record.get()
+        return any(loop.iterator is iterator for loop in loops if iterator is not None) or \
+            type(iterator) not in _TRANSPARENT and kind_of(type(iterator)) in (Kind.ITERATOR, Kind.CALLS)
 
     def describe(self, loops: List[Any], iterator: Any) -> Optional[Dict[str, Any]]:
         """`loops` are the running ones."""
         record = self._find(iterator)
-        if not record and type(iterator) is GeneratorType and (holder := self._find_holder(iterator, loops)):
-            record = Record(iterator, -1)  # The holder's pulls bring it to its place.
-            record.outer, record.maker = holder.number, weakref.ref(holder)
-        if not record:
+        if not record or not self._is_replayed(record, loops):
             return None
-        maker = record.maker()
-        is_made_by_outer = maker and not (maker.trains or maker.has_ended) and maker.get() is not None
+        makers = [each() for each in record.makers]
         return {
             **self.describe_record(record),
             "step": record.step,
@@ -382,7 +368,9 @@ class Iterators:
             "origin": record.origin,
             "ordinal": record.ordinal,
             "is_nested": record.outer is not None,
-            "is_made_by_outer": bool(is_made_by_outer),
+            "is_made_by_outer": any(each and self._is_replayed(each, loops)
+                                    and not (each.trains or each.has_ended) for each in makers),
+            "count_before_outer": record.count_before_outer,
             "is_plain_loader": record.is_plain_loader,
             "opening": record.opening and record.opening[0],
             "opening_epochs": record.opening[1] if record.opening else [],
@@ -434,6 +422,13 @@ class Iterators:
         self._advance(iterator, records, saved)
         if saved["has_ended"]:
             self._next(iterator, None)
+
+    def approach(self, iterator: Any, saved: Dict[str, Any]) -> None:
+        """Brings a nested iterator to where its present outer one has found it."""
+        records, count = self._records_of(iterator), saved.get("count_before_outer", 0)
+        if records[0].count < count and not saved["has_ended"]:
+            self._advance(iterator, records, {**saved, "count": count, "stream": [], "teams": [],
+                                              "ahead": None if saved["stream"] else saved["ahead"]})
 
     def _resume_workers(self, record: Record, saved: Dict[str, Any]) -> None:
         for (iterator, team), described in zip(_list_teams(record), saved.get("teams", ())):

@@ -4,7 +4,7 @@ import functools
 import os
 import sys
 import time
-from typing import Any, Collection, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, Tuple
 
 from .._variables import choices
 from .._variables.baseline import Baseline
@@ -69,14 +69,14 @@ class State:
         try:
             return Baseline(self._scopes(self._functions(loop)), Sight())
         except Exception as error:
-            self._start.give_up(f"onward's search of the variables has failed: {type(error).__name__}: {error}")
+            self._start.give_up(f"the search of the variables has failed: {type(error).__name__}: {error}")
             return Baseline({}, Sight(), has_modules=False)
 
     def copy(self, loop: Loop, is_light: bool, left_out: Collection[int] = ()) -> Tuple[Copy, Capture]:
         assert self.baseline
         frames = self._functions(loop)
-        capture = Capture(self.baseline, functools.partial(self._iterators.describe, loop.place.stack),
-                          is_light, frames, left_out)
+        describe = functools.partial(self._iterators.describe, loop.place.stack)
+        capture = Capture(self.baseline, describe, is_light, frames, left_out)
         # Loading processes keep the data that they were forked with, and no later load reaches them.
         capture.has_data = self._iterators.loaders.has_workers
         extra = {"generators": generators.read(generators.everywhere()), "clocks": clocks.read(),
@@ -84,10 +84,11 @@ class State:
                             "trackers": self._start.trackers.counts},
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
                  "handed": [each.handed and each.handed.items for each in loop.place.stack]}
-        capture.replayed = \
-            lambda: [*(each.iterator for each in loop.place.stack), *self._iterators.counted_ones()]
+        capture.replayed = functools.partial(self._iterators.list_replayed, loop.place.stack)
         tree = capture.run(self._scopes(frames), extra)
         tree["pulls"] = capture.node(loop.pulls and self._iterators.describe_record(loop.pulls.records[0]))
+        # The loops of a suspended generator have earlier copies, and no iterator can go back to those.
+        tree["leaves_iterators"] = is_light and bool(loop.place.suspended)
         return Copy(tree, capture.blobs), capture
 
     def open(self, loop: Loop, copy: Copy) -> Restore:
@@ -115,33 +116,38 @@ class State:
                 ctypes.pythonapi.PyFrame_LocalsToFast(ctypes.py_object(frame), 0)
         self._scopes(restore.frames)
 
-    def _load_iterators(self, restore: Restore, nodes: List[Dict[str, Any]]) -> None:
+    def _load_iterators(self, restore: Restore, tree: Dict[str, Any]) -> None:
         """Iterators that go on are advanced before the load, as that changes variables. Others are made again
         from the loaded variables, which are then loaded once more."""
-        iterators, places = self._iterators, [restore.value(node["place"]) for node in nodes]
+        iterators, nodes = self._iterators, [] if tree.get("leaves_iterators") else tree["iterators"]
+        places = [restore.value(node["place"]) for node in nodes]
         found = [iterators.find_again(saved, restore.base(node["path"]))
                  for node, saved in zip(nodes, places)]
-        missing = [number for number, each in enumerate(found) if each is ABSENT]
-        rounds = [[number for number, saved in enumerate(places)
-                   if found[number] is not ABSENT and not saved["is_nested"]],
-                  [number for number in missing if not places[number]["is_nested"]],
-                  [number for number, saved in enumerate(places) if saved["is_nested"]]]
-        restore.iterators.update({number: each for number, each in enumerate(found) if each is not ABSENT})
-        for number in rounds[0] + ([] if rounds[1] else [each for each in rounds[2] if each not in missing]):
-            iterators.advance(found[number], places[number])
+        missing = {number for number, each in enumerate(found) if each is ABSENT}
+        nested = [number for number, saved in enumerate(places) if saved["is_nested"]]
+        outer = [number for number in range(len(places)) if number not in nested]
+
+        def move(numbers: List[int], how: Callable[[Any, Any], None]) -> None:
+            for number in numbers:
+                if found[number] is ABSENT:
+                    origin = restore.value(nodes[number]["origin"])
+                    found[number] = iterators.make_again(places[number], origin)
+                if found[number] is not ABSENT:
+                    how(restore.iterators.setdefault(number, found[number]), places[number])
+
+        late_outer = [each for each in outer if each in missing]
+        late_nested = [each for each in nested if each in missing or late_outer]
+        move([each for each in nested if each not in missing], iterators.approach)
+        move([each for each in outer + nested if each not in late_outer + late_nested], iterators.advance)
         self.load_variables(restore)
-        late = rounds[1] + [each for each in rounds[2] if rounds[1] or each in missing]
-        for number in late:
-            if number in missing:
-                found[number] = iterators.make_again(places[number], restore.value(nodes[number]["origin"]))
-            if found[number] is not ABSENT:
-                iterators.advance(restore.iterators.setdefault(number, found[number]), places[number])
-        if any(found[number] is not ABSENT for number in late):
+        move([each for each in nested if each in missing], iterators.approach)
+        move(late_outer + late_nested, iterators.advance)
+        if any(found[each] is not ABSENT for each in late_outer + late_nested):
             self.load_variables(restore)
 
     def load(self, loop: Loop, copy: Copy) -> Restore:
         iterators, restore = self._iterators, self.open(loop, copy)
-        self._load_iterators(restore, copy.tree["iterators"])
+        self._load_iterators(restore, copy.tree)
         extra = restore.value(copy.tree["extra"])
         for (_, put), kept in zip(choices.kept_by_calls, extra["kept"]):
             put(kept)
