@@ -102,14 +102,14 @@ def _put_pool(pool: Any, state: Any) -> None:
 
 
 def _get_command(child: Any) -> Any:
-    return child.args, child.pid, child.poll()
+    return child.args, child.poll()
 
 
 def _make_command(kind: Any, state: Any) -> Any:
-    if state[2] is None:
+    if state[1] is None:
         raise LookupError("a running process")
     child = object.__new__(kind)
-    vars(child).update(args=state[0], pid=state[1], returncode=state[2], stdin=None, stdout=None, stderr=None,
+    vars(child).update(args=state[0], pid=None, returncode=state[1], stdin=None, stdout=None, stderr=None,
                        _communication_started=False, _waitpid_lock=threading.Lock(), _input=None,
                        _sigint_wait_secs=0)
     return child
