@@ -5,6 +5,7 @@ later start gets those results again. So a script without a seed splits its data
 is named by the clock keeps its name. Names are made of the local time, and requests are signed in UTC. So a
 library gets only the local time again.
 """
+import atexit
 import ctypes
 import datetime
 import functools
@@ -151,15 +152,20 @@ class Chance:
                 return first.astimezone(value.tzinfo) if getattr(value, "tzinfo", None) else first
 
             self._replace(gc.get_referents(vars(kind))[0], name, classmethod(read))
-            del self._undo[len(self._undo) - is_restored:]  # A restored start needs its own time to the end.
+            if is_restored:  # Python never frees these classes, so they must not hold the modules at its end.
+                atexit.register(_put_back, [self._undo.pop()])
             _notice_change(kind)
 
     def end(self) -> None:
         self.is_on = False
-        for names, name, plain in self._undo:
-            names[name] = plain
-        for kind in (random.Random, datetime.date, datetime.datetime):
-            _notice_change(kind)
+        _put_back(self._undo)
+
+
+def _put_back(replaced: List[Tuple[Any, str, Any]]) -> None:
+    for names, name, plain in replaced:
+        names[name] = plain
+    for kind in (random.Random, datetime.date, datetime.datetime):
+        _notice_change(kind)
 
 
 def _notice_change(kind: type) -> None:

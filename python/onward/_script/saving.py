@@ -60,11 +60,13 @@ class Saver:
 
     def copy_exit(self, is_outermost: bool) -> Optional[Copy]:
         """The code between two trainings may export the model, or make data or a teacher of it. So the copy
-        from a training's end has the weights, and lacks only the optimizers' state."""
-        loop = self._place.stack[-1]
+        from a training's end has the weights, and lacks only the state of step 1's optimizers."""
+        loop, baseline = self._place.stack[-1], self._state.baseline
+        assert baseline
         is_light = not is_outermost or len(self._place.stack[0].exits) >= _MOST_WHOLE_EXITS
         with self._surviving(), undisturbed():
-            copy = self._state.copy(loop, is_light, {id(each.state) for each in self._updates.optimizers})[0]
+            left_out = {id(each.state) for each in self._updates.optimizers if baseline.find(each.state)}
+            copy = self._state.copy(loop, is_light, left_out)[0]
             return copy if is_light else Copy(copy.tree, [each.to("cpu", copy=True) for each in copy.blobs])
         return None
 
