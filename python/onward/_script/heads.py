@@ -12,6 +12,7 @@ from .._variables.sight import undisturbed
 from . import place
 from .place import Place
 from .state import Copy
+from .transfer import to_host
 
 
 def _storages(module: Any) -> List[Any]:
@@ -52,7 +53,7 @@ def note(where: Place, is_constant: Callable[[Any], bool],
         if storage is None or storage._cdata in known or is_constant(storage):
             return None
         known.add(storage._cdata)
-        copy.blobs.append(memory.storage_bytes(storage).to("cpu", copy=True))
+        copy.blobs.append(to_host(memory.storage_bytes(storage)))
         return len(copy.blobs) - 1
 
     def meet(module: Any) -> None:

@@ -57,7 +57,8 @@ def stream_of(iterator: Any) -> Any:
 
 
 def is_indexed(iterator: Any) -> bool:
-    return not isinstance(iterator._dataset, IterableDataset) and not hasattr(iterator, "state_dict")
+    """fastai's loader is a stream, although it is no IterableDataset."""
+    return iterator._dataset_kind == dataloader._DatasetKind.Map and not hasattr(iterator, "state_dict")
 
 
 def team_of(iterator: Any) -> Optional[Team]:
@@ -107,7 +108,7 @@ class Loaders:
 
         def next_index(iterator: Any) -> Any:
             index = plain_index(iterator)
-            if not self.to_skip and place.is_on():
+            if not self.to_skip and place.is_on() and iterator._dataset_kind == dataloader._DatasetKind.Map:
                 note_indices(index)
             return index
 

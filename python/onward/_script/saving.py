@@ -11,7 +11,7 @@ from . import files, heads, member, model, omissions, rewriting
 from .place import Loop, Place
 from .state import FORMAT, Copy, State
 from .threads import Threads
-from .transfer import Transfer
+from .transfer import Transfer, to_host
 from .updates import Updates
 
 _LIGHT_SHARE, _LONG_TURN_S = 0.003, 2.0  # of the time for light copies; a longer turn gets one all the same
@@ -67,7 +67,7 @@ class Saver:
         with self._surviving(), undisturbed():
             left_out = {id(each.state) for each in self._updates.optimizers if baseline.find(each.state)}
             copy = self._state.copy(loop, is_light, left_out)[0]
-            return copy if is_light else Copy(copy.tree, [each.to("cpu", copy=True) for each in copy.blobs])
+            return copy if is_light else Copy(copy.tree, list(map(to_host, copy.blobs)))
         return None
 
     @contextlib.contextmanager

@@ -14,6 +14,11 @@ from .snapshot import FIRST_DATA, Snapshot
 _LARGE_BYTES = 1 << 16
 
 
+def to_host(data: Any) -> Any:
+    """Returns a copy of a tensor of bytes. A GPU fills pinned memory several times as fast."""
+    return torch.empty(data.numel(), dtype=torch.uint8, pin_memory=data.is_cuda).copy_(data)
+
+
 class Transfer:
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
