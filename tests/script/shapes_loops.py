@@ -283,6 +283,18 @@ def generator_in_field():
     return model, sums
 
 
+def shuffled_stream():
+    import datasets
+    table = datasets.Dataset.from_dict({"x": torch.randn(48, 4).tolist()})
+    stream = table.to_iterable_dataset(3).shuffle(seed=1, buffer_size=8).with_format("torch")
+    model, optimizer = begin()
+    for epoch in range(3):
+        stream.set_epoch(epoch)
+        for batch in DataLoader(stream, 4):
+            update(model, optimizer, batch["x"])
+    return model
+
+
 def labels_from_the_model():
     model, optimizer = begin()
     data = torch.randn(36, 4)
@@ -299,8 +311,8 @@ def large_labels_from_the_epoch_before():
     model, optimizer = begin()
     data = torch.randn(36, 1 << 16)
     for _ in range(4):
-        for x, in DataLoader(TensorDataset(data[:, :4] * 2), 4, num_workers=1):
-            last = update(model, optimizer, x)
+        for x, in DataLoader(TensorDataset(data * 2), 4, num_workers=1):
+            last = update(model, optimizer, x[:, :4])
         data = data + last
     return model
 

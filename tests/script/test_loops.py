@@ -3,7 +3,7 @@ import os
 import time
 
 import pytest
-from test_shapes import begun, comes_back
+from test_shapes import begun, comes_back, needs
 
 SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_for_each_epoch
     generator_of_epochs generator_in_list generator_then_loop comprehension_of_models comprehension_of_steps
@@ -27,6 +27,12 @@ def test_comes_back_twice(task, shape):
     assert made.start(15, KILL="14").status != 0
     assert max(made.snapshots) > 20
     assert made.start(max(made.snapshots)).result["value"] == expected["value"]
+
+
+def test_stream_that_shuffles_is_read_again(task):
+    needs("datasets")
+    made, expected, _ = begun(task, "shapes_loops.shuffled_stream")
+    assert made.start(17).result["value"] == expected["value"]
 
 
 def test_workers_go_on_from_their_snapshots(task, request):

@@ -6,9 +6,9 @@ that disagree show only that the script varies.
 """
 import math
 import os
-import sys
 from typing import Any, Callable, Dict, Set
 
+from .._torch import torch_private
 from . import member, notes
 from .fingerprints import Fingerprint
 
@@ -74,7 +74,7 @@ class Judge:
         difference = f"rank {self._start.rank} does not repeat step {new.step}: " + \
             next(iter((held or found).values()), "")
         # A GPU's libraries and the compiler choose their kernels by what the process has computed before.
-        may_change_kernels = has_gpu or "torch._inductor.compile_fx" in sys.modules
+        may_change_kernels = has_gpu or torch_private.has_compiled()
         is_exact = not self._varying and not may_change_kernels
         rounding = _OTHER_KERNELS if may_change_kernels or self.has_drifted else _SAME_KERNELS
         if not held:

@@ -24,10 +24,20 @@ _MOST_REFERENCES = _MOST_SAMPLERS = 8
 _LOADER, _TEAM = "_onward_loader", "_onward_team"
 
 
+def _loses_buffer(stream: Any) -> bool:
+    """The state_dict() of a Hugging Face stream lacks the samples in its buffer for shuffling."""
+    parts = [own_dictionary(stream).get("_ex_iterable")]
+    for each in parts:
+        named = own_dictionary(each)
+        parts += [inner for inner in (named.get("ex_iterable"), *named.get("ex_iterables", ()))
+                  if inner is not None]
+    return any(type(each).__name__ == "BufferShuffledExamplesIterable" for each in parts)
+
+
 def has_state(stream: Any) -> bool:
     """A state_dict() that needs arguments, as litdata's does, is meant for the library's own loader."""
     get, put = (getattr(type(stream), name, None) for name in ("state_dict", "load_state_dict"))
-    if not callable(get) or not callable(put):
+    if not callable(get) or not callable(put) or _loses_buffer(stream):
         return False
     try:
         inspect.signature(get).bind(stream)
@@ -51,7 +61,7 @@ def loader_of(iterator: Any) -> Any:
 def stream_of(iterator: Any) -> Any:
     """Returns the object whose state_dict() has the iterator's position, or None."""
     if hasattr(iterator, "state_dict"):
-        return loader_of(iterator)
+        return None if _loses_buffer(iterator._dataset) else loader_of(iterator)
     is_stream = isinstance(iterator._dataset, IterableDataset) and iterator._num_workers == 0
     return iterator._dataset if is_stream and has_state(iterator._dataset) else None
 
