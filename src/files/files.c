@@ -131,6 +131,14 @@ static int enter(const char *function)
                                       "%s: expected onward_files_begin first", function);
 }
 
+int onward_files_has_prepared(void)
+{
+    files_lock();
+    int has_prepared = scratch_has_prepared();
+    files_unlock();
+    return has_prepared;
+}
+
 int onward_files_end_setup(void)
 {
     int code = enter("onward_files_end_setup");

@@ -32,6 +32,9 @@ ONWARD_FILES_API int onward_files_begin_script(const char *run_directory, int ra
                                                int64_t start, const void *record, size_t size,
                                                unsigned options);
 
+/* Returns 1 if this start's setup may find files that the first one has prepared, or else 0. */
+ONWARD_FILES_API int onward_files_has_prepared(void);
+
 /* Ends the setup. A restoring start sees the files that the task has created from now on, while its
  * writes still have no effect. Further calls do nothing. Errors: ORDER. */
 ONWARD_FILES_API int onward_files_end_setup(void);

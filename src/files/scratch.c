@@ -37,6 +37,11 @@ bool scratch_begin(const struct entries *view)
     return true;
 }
 
+bool scratch_has_prepared(void)
+{
+    return prepared.count > 0;
+}
+
 bool scratch_is_known(const char *path)
 {
     return table_find(&created, path) || table_find(&originals, path);

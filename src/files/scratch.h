@@ -14,6 +14,8 @@
 bool scratch_begin(const struct entries *view);
 /* Returns whether the task had created or moved this path by the time of the copy. */
 bool scratch_is_known(const char *path);
+/* Returns whether the setup can see files that the first one has prepared. */
+bool scratch_has_prepared(void);
 
 /* Resolves the program's path to an absolute one without links, dots and aliases, in any phase.
  * With `follows`, a link at the end is resolved too. */

@@ -310,5 +310,15 @@ def unfinished():
             child.communicate()
 
 
+def draws_its_data_once():
+    if not os.path.exists("data.npy"):
+        numpy.save("data.npy", numpy.random.randn(40, 4).astype("float32"))
+    data, held_out = torch.from_numpy(numpy.load("data.npy")), numpy.random.permutation(40)[:8].tolist()
+    model, optimizer = begin()
+    for step in range(8):
+        update(model, optimizer, data[step:step + 4])
+    return model.eval()(data[held_out])
+
+
 if __name__ == "__main__":
     main(globals())

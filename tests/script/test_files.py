@@ -177,3 +177,13 @@ def test_witness_steps_change_nothing(tmp_path):
         assert (base.execute("select * from t").fetchall(), list(table)) == ([], ["1"])
     assert [(tmp_path / name).read_text() for name in ("map", "log")] == ["\1", "1\n"]
     assert subprocess.check_output(["gzip", "-dc", tmp_path / "a.gz"]) == b"1"
+
+
+def test_setup_that_draws_as_it_prepares_does_so_again(task):
+    made = task("shapes_files.draws_its_data_once")
+    expected = made.run_plain()
+    made.start()
+    assert "finds its data prepared" in made.start(5).restart
+    for _ in range(2):
+        again = made.start(5)
+        assert (again.result["value"], again.warnings) == (expected["value"], [])

@@ -121,6 +121,10 @@ def begin(run: str, rank: int, ranks: int, start: int, record: Optional[bytes], 
         _load_libraries_from_scratch()
 
 
+def has_prepared() -> bool:
+    return bool(library.onward_files_has_prepared())
+
+
 def end_setup() -> None:
     flush()
     check(library.onward_files_end_setup())

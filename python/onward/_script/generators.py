@@ -1,6 +1,8 @@
 """The random generators that a script uses without naming them."""
+import pickle
 import random
 import sys
+import zlib
 from typing import Any, Dict, List
 
 import torch
@@ -32,6 +34,12 @@ def write(generators: List[Any], states: List[Any]) -> None:
     for generator, state in zip(generators, states):
         if generator is not None and state is not None:
             calls_row(type(generator)).put(generator, state)
+
+
+def checksum() -> int:
+    """Of the states of on_host()."""
+    of_torch, *others = read(on_host())
+    return zlib.crc32(pickle.dumps([of_torch[1].tolist(), *others], 4))
 
 
 def keep_changed(before: List[Any], after: List[Any]) -> List[Any]:

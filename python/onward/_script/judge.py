@@ -56,9 +56,11 @@ class Judge:
         if not self._facts["is_careful"]:
             notes.remove(self._attempt_path)
 
-    def compare_first_step(self, old: Fingerprint, new: Fingerprint) -> None:
+    def compare_first_step(self, old: Fingerprint, new: Fingerprint, has_same_draws: bool) -> None:
         """Nothing has been restored yet, so a difference says only how exactly the script repeats itself."""
         found = _find_differences(old, new)
+        if found or not has_same_draws:
+            self._start.doubt_setup()
         self._varying = {each for aspect in found for each in (aspect, *_ASPECTS[aspect][2])}
         self._had_rounded = 0 < _distance(old, new) < _SAME_KERNELS
         if found:

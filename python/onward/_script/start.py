@@ -10,7 +10,7 @@ from typing import Any, List, Set
 from .._ranks.imports import after_import
 from .._runtime import stack_dump
 from .._variables import choices
-from . import drill_clock, files, member, place, preload, rewriting
+from . import drill_clock, files, member, notes, place, preload, rewriting
 from .chance import Chance
 from .output import Output
 from .signals import Signals
@@ -62,9 +62,11 @@ class Start:
         choices.is_used = True
         stack_dump.offer()
         number = self.member.facts["start"]
+        self._hides_prepared = notes.read(self._prepared_note())
         files.begin(run, self.rank, self.ranks, number, record, seed=self.chance.record["seed"],
                     goes_back=os.path.exists(os.path.join(run, "script", f"relearned.{number - 1}")),
-                    is_careful=self.member.facts["is_careful"] or os.path.exists(self.own_file("failed")))
+                    is_careful=self.member.facts["is_careful"] or os.path.exists(self.own_file("failed"))
+                    or bool(self._hides_prepared))
         if self.manifest:
             self.signals.begin()
             self.output.mute()
@@ -97,6 +99,20 @@ class Start:
             with files.suspended(), open(self._shared_chance(), "w") as file:
                 json.dump(self.chance.record, file)
         files.end_setup()
+
+    def _prepared_note(self) -> str:
+        return os.path.join(self.run, "script", "hides_prepared")
+
+    def doubt_setup(self) -> None:
+        """The repeated setup has differed. It may have left out random draws, along with the work on data
+        that it has found prepared. The next start does that work again, and later ones do if that helps."""
+        if self._hides_prepared is None and files.has_prepared():
+            notes.write(self._prepared_note(), True)
+            self.member.say(member.RESTART, "the script's setup differs when it finds its data prepared: the "
+                                            "script starts once more, and prepares them again")
+            self.member.await_end()
+        if self._hides_prepared:
+            notes.write(self._prepared_note(), False)
 
     def arrive(self) -> None:
         self.manifest, self.trackers.is_on_the_way = None, False

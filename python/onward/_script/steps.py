@@ -10,7 +10,7 @@ import zlib
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
 from .._variables.sight import undisturbed
-from . import files, member
+from . import files, generators, member
 from .drill import Drill
 from .fingerprints import Collector, Fingerprint
 from .iterators import Iterators
@@ -70,6 +70,7 @@ class Steps:
         self._drill = Drill(start, collector, self._walk) if self._member.facts["drill"] else None
         self._number, self._rewound = self._member.facts["start"], self._member.facts.get("rewound", 0)
         self._first: Optional[List[Any]] = start.manifest and start.manifest["first_step"]
+        self._first_draws: Optional[int] = start.manifest and start.manifest.get("first_draws")
         self._history: int = start.manifest.get("history", 0) if start.manifest else self._number
         self._restored_history, self._stopped_step = self._history, 0
         self._phase = Phase.REPEATED_SETUP if start.manifest else Phase.SETUP
@@ -167,7 +168,7 @@ class Steps:
         verdict, flag = self._member.end_step(step, turns, can_save, loss)
         self._saver.is_wanted = flag or verdict == member.SAVE
         if verdict == member.SAVE:
-            checks = {"first_step": self._first, "history": self._history}
+            checks = {"first_step": self._first, "first_draws": self._first_draws, "history": self._history}
             self._saver.save(step, checks, self._collector.has_gpu, flag)
             if flag and self._member.hold(step):
                 self._begin_witness_steps()
@@ -191,13 +192,14 @@ class Steps:
 
     def _note_first(self, new: Fingerprint) -> None:
         self._first = list(new._replace(weights=self._collector.sum_weights()))
+        self._first_draws = generators.checksum()
         self._note(new)
         self._end_setup()
 
     def _compare_first(self, new: Fingerprint) -> None:
         old = Fingerprint(*self._first or ())
         new = new._replace(weights=old.weights and self._collector.sum_weights())
-        self._judge.compare_first_step(old, new)
+        self._judge.compare_first_step(old, new, self._first_draws in (None, generators.checksum()))
         self._end_setup()
 
     # ---- repeated steps
