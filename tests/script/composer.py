@@ -1,6 +1,8 @@
-"""Composes a training script from kinds of loop, data, state, late change and output: python composer.py SEED.
+"""Composes a training script from kinds of loop, data, state, late change and output.
 
-A *part* has lines for the setup, for the head of each epoch and for each step, and an expression for its result.
+    python composer.py SEED
+
+A *part* has lines for the setup, for the head of each epoch and for each step, and a resulting expression.
 The lines of a step see the batch `x`, the step's `loss` and its number `step`. AT stands for a random step.
 """
 import ast
@@ -35,7 +37,8 @@ DATA = {
     "shuffled_list": Part("rows = list(torch.randn(5, 4, 4))", head="random.shuffle(rows)", result="rows"),
     "loader": Part("loader = DataLoader(Items(20, 0.1), 4, shuffle=True)", result="loader"),
     "own_generator": Part("order = torch.Generator().manual_seed(1)\n"
-                          "loader = DataLoader(Items(20), 4, shuffle=True, generator=order)", result="loader"),
+                          "loader = DataLoader(Items(20), 4, shuffle=True, generator=order)",
+                          result="loader"),
     "new_loader": Part("items = Items(20)", result="DataLoader(items, 4, shuffle=True)"),
     "sampler": Part("sampler = DistributedSampler(Items(20), 1, 0)\n"
                     "loader = DataLoader(sampler.dataset, 4, sampler=sampler)",
@@ -60,14 +63,15 @@ DATA = {
                    result="[each.clone() for each in labels.split(4)]"),
     "hard_samples": Part("items = Items(20)", head="weights = model(items.x).detach()[:, 0].softmax(0)",
                          result="DataLoader(items, 4, sampler=WeightedRandomSampler(weights, 20))"),
-    "thread": Part("ready = queue.Queue(2)\nthreading.Thread(target=produce, args=(ready,), daemon=True).start()",
+    "thread": Part("ready = queue.Queue(2)\n"
+                   "threading.Thread(target=produce, args=(ready,), daemon=True).start()",
                    result="(ready.get() for _ in range(5))"),
 }
 
 # STEP, HEAD and BATCHES are replaced. A function's DECLARE makes the variables around it its own.
 LOOPS = {
     "nested": "for epoch in range(4):\n    HEAD\n    for x in BATCHES:\n        STEP",
-    "enumerated": "for epoch in range(4):\n    HEAD\n    for index, x in enumerate(BATCHES):\n        STEP",
+    "enumerated": "for epoch in range(4):\n    HEAD\n    for i, x in enumerate(BATCHES):\n        STEP",
     "by_next": "epoch = 0\nwhile epoch < 4:\n    HEAD\n    taken = iter(BATCHES)\n"
                "    while (x := next(taken, None)) is not None:\n        STEP\n    epoch += 1",
     "flat": "epoch, taken = -1, iter(())\nwhile step < 20:\n    if step % 5 == 0:\n        epoch += 1\n"
@@ -75,7 +79,8 @@ LOOPS = {
     "function": "def one_epoch():\n    DECLARE\n    HEAD\n    for x in BATCHES:\n        STEP\n"
                 "for epoch in range(4):\n    one_epoch()",
     "guarded": "for epoch in range(4):\n    try:\n        HEAD\n        for x in BATCHES:\n"
-               "            with torch.enable_grad():\n                STEP\n    except KeyError:\n        break",
+               "            with torch.enable_grad():\n                STEP\n"
+               "    except KeyError:\n        break",
     "phases": "for epoch in range(2):\n    HEAD\n    for x in BATCHES:\n        STEP\n"
               "for epoch in range(2, 4):\n    HEAD\n    for x in BATCHES:\n        STEP",
     "generator": "def steps():\n    DECLARE\n    for epoch in range(4):\n        HEAD\n"
@@ -84,14 +89,15 @@ LOOPS = {
     "generator_list": "def steps():\n    DECLARE\n    HEAD\n    for x in BATCHES:\n        STEP\n"
                       "        yield loss\nfor epoch in range(4):\n    notes.append(list(steps()))",
     "comprehension": "def one_step(x):\n    DECLARE\n    STEP\n    return loss\n"
-                     "for epoch in range(4):\n    HEAD\n    notes.append([one_step(each) for each in BATCHES])",
+                     "for epoch in range(4):\n    HEAD\n"
+                     "    notes.append([one_step(each) for each in BATCHES])",
 }
 
 UPDATES = {
     "plain": "optimizer.zero_grad()\nerror = model(x).sub(x[:, :1]).square().mean()\nerror.backward()\n"
              "optimizer.step()",
-    "micro_batches": "for half in x.split(2):\n    error = model(half).square().mean()\n    error.backward()\n"
-                     "optimizer.step()\noptimizer.zero_grad()",
+    "micro_batches": "for half in x.split(2):\n    error = model(half).square().mean()\n"
+                     "    error.backward()\noptimizer.step()\noptimizer.zero_grad()",
     "every_other": "error = model(x).square().mean()\nerror.backward()\nif step % 5 != 2:\n"
                    "    optimizer.step()\n    optimizer.zero_grad()",
     "by_grad": "error = model(x).square().mean()\n"
@@ -111,17 +117,18 @@ STATES = {
                     "for old, new in zip(average.parameters(), model.parameters()):\n"
                     "    old.data.lerp_(new.data, 0.1)", "average"),
     "best_model": Part("lowest, kept = 9e9, None",
-                       "if loss < lowest:\n    lowest, kept = loss, copy.deepcopy(model.state_dict())", "kept"),
+                       "if loss < lowest:\n    lowest, kept = loss, copy.deepcopy(model.state_dict())",
+                       "kept"),
     "array": Part("ring = numpy.zeros((7, 200))", "ring[step % 7] += loss", "ring.sum(1).tolist()"),
-    "records": Part("records = numpy.zeros(20, [('step', int), ('loss', float)])", "records[step] = step, loss",
-                    "records.tolist()"),
+    "records": Part("records = numpy.zeros(20, [('step', int), ('loss', float)])",
+                    "records[step] = step, loss", "records.tolist()"),
     "objects": Part("texts = numpy.empty(20, object)", "texts[step] = [str(loss)]", "texts.tolist()"),
     "table": Part("frame = pandas.DataFrame(columns=['loss'])", "frame.loc[step] = loss", "frame.to_csv()"),
     "numbers": Part("numbers, drawn = numpy.random.default_rng(2), 0", "drawn += numbers.random()", "drawn"),
     "count": Part("ids, last_id = itertools.count(5), 0", "last_id = next(ids)", "last_id"),
     "closure": Part("def make_sum():\n    total = 0\n    def add(value):\n        nonlocal total\n"
-                    "        total += value\n        return total\n    return add\nadd = make_sum()", "add(loss)",
-                    "add(0)"),
+                    "        total += value\n        return total\n    return add\nadd = make_sum()",
+                    "add(loss)", "add(0)"),
     "schedule": Part("plateau = torch.optim.lr_scheduler.ReduceLROnPlateau(optimizer, patience=1)",
                      "plateau.step(loss)", "plateau.best"),
     "digest": Part("digest = hashlib.sha256()", "digest.update(str(loss).encode())", "digest.hexdigest()",
@@ -135,10 +142,11 @@ CHANGES = {
                      "LambdaLR(optimizer, lambda i: 1 / (1 + i))\nif late_schedule:\n    late_schedule.step()"),
     "thaw": Part("model[0].requires_grad_(False)", "if step == AT:\n    model.requires_grad_(True)"),
     "tensor_hook": Part(step="if step == AT:\n    model[3].weight.register_hook(lambda grad: grad * 0.5)"),
-    "module_hook": Part("handle = None", "if step % 7 == AT % 7:\n    handle and handle.remove()\n    handle = "
-                        "model[3].register_forward_hook(lambda _, __, out, by=step: out * (1 + by / 50))"),
-    "closure": Part("scale = lambda value: value", "if step == AT:\n    scale = lambda value: value * loss\n"
-                    "notes.append(scale(2.0))"),
+    "module_hook": Part("handle = None", "if step % 7 == AT % 7:\n    handle and handle.remove()\n"
+                        "    handle = model[3].register_forward_hook("
+                        "lambda _, __, out, by=step: out * (1 + by / 50))"),
+    "closure": Part("scale = lambda value: value",
+                    "if step == AT:\n    scale = lambda value: value * loss\nnotes.append(scale(2.0))"),
     "partial": Part("bound = abs", "if step == AT:\n    bound = functools.partial(max, loss)\n"
                     "notes.append(bound(0.0))"),
     "layer": Part(step="if step == AT:\n    model.append(torch.nn.Linear(1, 1))\n"
@@ -148,7 +156,8 @@ CHANGES = {
                     result="torch.get_float32_matmul_precision(), os.environ.get('PHASE')"),
     "view": Part("whole, part = numpy.zeros(8), numpy.zeros(2)", "if step == AT:\n    part = whole[2:4]\n"
                  "part += loss", "whole.tolist()"),
-    "handler": Part(step="if step == AT:\n    logging.getLogger('late').addHandler(logging.FileHandler('late.log'))"
+    "handler": Part(step="if step == AT:\n"
+                         "    logging.getLogger('late').addHandler(logging.FileHandler('late.log'))"
                          "\nif step >= AT:\n    logging.getLogger('late').error('%d', step)",
                     result="open('late.log').read()"),
     "evaluation": Part("checks = DataLoader(Items(8), 4, shuffle=True)",
@@ -180,7 +189,8 @@ OUTPUTS = {
     "background": Part("pool, saves = concurrent.futures.ThreadPoolExecutor(1), []",
                        "if step % 3 == 0:\n    saves.append(pool.submit(torch.save, model[0].bias.detach()"
                        ".clone(), f'bias-{step:02}.pt'))",
-                       "[each.result() for each in saves], list(map(torch.load, sorted(glob.glob('bias-*'))))"),
+                       "[each.result() for each in saves], "
+                       "list(map(torch.load, sorted(glob.glob('bias-*'))))"),
 }
 
 
@@ -220,7 +230,8 @@ def compose(seed):
     body = f"{setup}\n{loop}\nresult = model, notes, {', '.join(f'({each.result})' for each in parts)}"
     if not is_module:
         body = f"def run():\n{textwrap.indent(body, '    ')}\n    return result\nresult = run()"
-    return f"{PREAMBLE}{body}\nmain({{'run': lambda: result}})\n", names, any(each.may_be_named for each in parts)
+    source = f"{PREAMBLE}{body}\nmain({{'run': lambda: result}})\n"
+    return source, names, any(each.may_be_named for each in parts)
 
 
 if __name__ == "__main__":

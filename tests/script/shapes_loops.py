@@ -196,6 +196,29 @@ def persistent_augmenting_workers():
                        DataLoader(Augmented(8), 4, **options))
 
 
+class NoisyStream(torch.utils.data.IterableDataset):
+    def __init__(self, count):
+        self.count = count
+
+    def __iter__(self):
+        shift = random.random()
+        return (torch.randn(4) + shift for _ in range(self.count))
+
+
+def persistent_stream():
+    options = {"num_workers": 2, "persistent_workers": True}
+    return over_epochs(DataLoader(NoisyStream(20), 4, **options), 4, DataLoader(NoisyStream(4), 4, **options))
+
+
+def persistent_stream_broken_off():
+    model, optimizer = begin()
+    loader = DataLoader(NoisyStream(1000), 4, num_workers=1, persistent_workers=True)
+    for _ in range(2):
+        for x in itertools.islice(loader, 3):
+            update(model, optimizer, x)
+    return model
+
+
 def workers_ahead():
     model, optimizer = begin()
     loader = DataLoader(Augmented(), 4, shuffle=True, num_workers=2, persistent_workers=True)
@@ -362,6 +385,47 @@ def thread_for_each_epoch():
         while (x := prefetcher.ready.get()) is not None:
             update(model, optimizer, x)
     return model
+
+
+def thread_drains_generator():
+    def fill(batches):
+        for x in batches:
+            ready.put(x)
+
+    model, optimizer = begin()
+    ready, order = queue.Queue(2), torch.Generator().manual_seed(1)
+    batches = endless(DataLoader(Items(), 4, shuffle=True, generator=order))
+    threading.Thread(target=fill, args=(batches,), daemon=True).start()
+    for _ in range(STEPS):
+        update(model, optimizer, ready.get())
+    return model
+
+
+def executor_prefetches():
+    model, optimizer = begin()
+    pool = concurrent.futures.ThreadPoolExecutor(1)
+    loader = DataLoader(Items(36), 4, shuffle=True, generator=torch.Generator().manual_seed(1))
+    for _ in range(4):
+        batches = iter(loader)
+        following = pool.submit(next, batches, None)
+        while (x := following.result()) is not None:
+            following = pool.submit(next, batches, None)
+            update(model, optimizer, x)
+    return model
+
+
+def steps_by_map():
+    model, optimizer = begin()
+    losses = []
+    for source in (DataLoader(Items(72), 4, shuffle=True), torch.randn(18, 4, 4).unbind()):
+        for loss in map(lambda x: update(model, optimizer, x), source):
+            losses.append(loss)
+    return model, losses
+
+
+def steps_without_loop():
+    model, optimizer = begin()
+    return list(map(lambda x: update(model, optimizer, x), torch.randn(20, 4, 4)))
 
 
 def thread_serves():

@@ -10,7 +10,8 @@ SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_fo
     engine_gradient without_autograd augmenting_workers persistent_augmenting_workers workers_ahead
     lasting_iterator lasting_workers lasting_workers_reset labels_from_the_model generator_in_field
     large_labels_from_the_epoch_before teacher_from_the_first_phase thread_prefetches thread_for_each_epoch
-    thread_serves saves_in_the_background""".split()
+    thread_serves saves_in_the_background persistent_stream thread_drains_generator executor_prefetches
+    steps_by_map""".split()
 
 
 @pytest.mark.parametrize("shape", SHAPES)
@@ -51,9 +52,12 @@ def test_comprehension_is_learned(task):
     assert made.start(20).result["value"] == made.run_plain()["value"]
 
 
-def test_busy_thread_is_named(task):
-    _, _, first = begun(task, "shapes_loops.busy_thread")
-    assert len(first.warnings) == 1 and "the thread heart (" in first.warnings[0]
+@pytest.mark.parametrize("shape, words", [("busy_thread", "the thread heart ("),
+                                          ("persistent_stream_broken_off", "processes of a NoisyStream"),
+                                          ("steps_without_loop", "outside of any loop")])
+def test_is_named(task, shape, words):
+    _, _, first = begun(task, f"shapes_loops.{shape}")
+    assert [words in each for each in first.warnings] == [True]
 
 
 def test_time_in_the_queue_does_not_count(task):

@@ -70,7 +70,14 @@ def _set_epochs(samplers: List[Any], epochs: List[Any]) -> None:
         sampler.epoch = epoch
 
 
+def _is_indexed_loader(iterator: Any) -> bool:
+    return is_loader_iterator(iterator) and loaders.is_indexed(iterator)
+
+
 def _taker(iterator: Any) -> Callable[[], Any]:
+    """The function of a map may be the training step, and its results are of no use in skipping."""
+    if type(iterator) is map:
+        return zip(*iterator.__reduce__()[1][1:]).__next__
     return functools.partial(iterator.get, timeout=_QUEUE_S) if isinstance(iterator, queue.Queue) else \
         iterator.__next__
 
@@ -185,7 +192,7 @@ class Iterators:
         if self.met[0] != self.step:
             self.met = [self.step, {}]
         record.ordinal = self.met[1][record.name] = self.met[1].get(record.name, -1) + 1
-        record.makers = list(map(weakref.ref, self._pulling))
+        record.makers = [weakref.ref(each) for each in self._pulling]
         return record
 
     def _record(self, iterator: Any) -> Record:
@@ -344,7 +351,7 @@ class Iterators:
                 if (each.step, each.name) == (step, name) and each.get() is not None]
 
     def list_replayed(self, loops: List[Any]) -> List[Any]:
-        return [*(each.iterator for each in loops),
+        return [*(each.iterator for each in loops), *self.threads.list_producers_variables(),
                 *(each.get() for each in self._records.values() if self._is_replayed(each, loops))]
 
     @staticmethod
@@ -361,6 +368,8 @@ class Iterators:
         if not record or not self._is_replayed(record, loops):
             return None
         makers = [each() for each in record.makers]
+        if _is_indexed_loader(iterator) and iterator._num_yielded > record.count:  # by another thread
+            record.count, record.outer, record.is_indexed = iterator._num_yielded, 0, False
         return {
             **self.describe_record(record),
             "step": record.step,
@@ -414,6 +423,9 @@ class Iterators:
     def advance(self, iterator: Any, saved: Dict[str, Any]) -> None:
         """Call this for nested iterators last, since the outer ones may bring them to their places."""
         records = self._records_of(iterator)
+        if saved["is_nested"] and _is_indexed_loader(iterator):
+            self.threads.settle()
+            records[0].count = iterator._num_yielded
         if saved.get("trains") or saved["is_nested"] and records[0].count > saved["count"]:
             return
         if saved["has_ended"] and is_loader_iterator(iterator) and iterator._persistent_workers:
@@ -440,7 +452,8 @@ class Iterators:
         """`loop.turn` items are taken already."""
         if not loop.pulls or not saved:
             count = turn - loop.turn
-            if count > 0 and next(itertools.islice(loop.iterator, count - 1, None), self) is self:
+            items = iter(_taker(loop.iterator), self) if type(loop.iterator) is map else loop.iterator
+            if count > 0 and next(itertools.islice(items, count - 1, None), self) is self:
                 raise Mismatch(f"the loop {loop.site} has fewer than {turn} items in this start")
         elif saved["bare_stream"]:
             record, state = loop.pulls.records[0], saved["bare_stream"][0]
@@ -467,7 +480,7 @@ class Iterators:
                 raise Mismatch(f"{record.name} keeps the batches of its loader, so they cannot be skipped")
             for each in self._records.values():  # Skipping leaves out the records of nested loaders.
                 loader = each.get()
-                if is_loader_iterator(loader) and loaders.is_indexed(loader):
+                if _is_indexed_loader(loader):
                     each.count = each.fetches[id(loader._dataset)] = loader._num_yielded
             for each in records:
                 each.fetches = dict.fromkeys(each.fetches, each.count + ahead)

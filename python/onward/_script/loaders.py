@@ -18,7 +18,7 @@ from torch.utils.data import DataLoader, IterableDataset, dataloader
 from .._ranks.imports import after_import
 from .._variables.fields import own_dictionary
 from . import place
-from .workers import MOST_AHEAD, Team
+from .workers import MOST_AHEAD, StreamTeam, Team
 
 _MOST_REFERENCES = _MOST_SAMPLERS = 8
 _LOADER, _TEAM = "_onward_loader", "_onward_team"
@@ -144,8 +144,10 @@ class Loaders:
 
         def reset(iterator: Any, loader: Any, first_iter: bool = False) -> None:
             self.has_workers = True
-            if first_iter and place.is_on() and is_indexed(iterator) and Team.can_follow(iterator):
-                vars(iterator)[_TEAM] = Team(iterator, self._name_unsaved)
+            if first_iter and place.is_on() and (is_indexed(iterator) or iterator._persistent_workers) \
+                    and Team.can_follow(iterator):
+                make = Team if is_indexed(iterator) else StreamTeam
+                vars(iterator)[_TEAM] = make(iterator, self._name_unsaved)
             if team := team_of(iterator):
                 team.begin_epoch()
             plain_reset(iterator, loader, first_iter)

@@ -64,7 +64,7 @@ class Restorer:
     def load_top(self, copy: Any, head_copy: Any) -> None:
         if self._place.end_head:
             self._place.end_head()
-        if copy["tree"].get("lacks_young_model"):  # The repeated step needs it, and only the full copy has it.
+        if copy["tree"].get("lacks_young_model"):  # The repeated step needs it. Only the full copy has it.
             with self._finding_way():
                 self._state.load_variables(self._state.open(self._place.stack[-1], self._full_copy()), False)
         self.load_exit(copy)

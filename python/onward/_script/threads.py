@@ -134,6 +134,11 @@ class Threads:
             self._show_life()
         return None
 
+    def list_producers_variables(self) -> List[Any]:
+        """The iterators among these come to their places as the producer's items are taken again."""
+        return [value for _, frames in self._list_threads() if _find_wait(frames) == "put"
+                for frame in frames[2:] for value in frame.f_locals.values()]
+
     def find_servants(self) -> Dict[str, Any]:
         """Returns the frames of the servants that the setup has started, by the names of their scopes."""
         waiting = [frames for thread, frames in self._list_threads()

@@ -13,6 +13,7 @@ from .place import Place
 from .state import is_of_onward, running_frames
 
 _MOST_GRADIENTS = 1024  # After so many without a step of any optimizer, the script updates by hand.
+_MOST_OUTSIDE_LOOPS = 16
 _JUMPS = frozenset((*dis.hasjrel, *dis.hasjabs)) - {dis.opmap.get("JUMP_BACKWARD_NO_INTERRUPT", -1)}
 
 
@@ -32,10 +33,9 @@ class Updates:
         self.before_update: Callable[[], None] = lambda: None
         self.before_first_gradient: Callable[[], None] = lambda: None
         self._start, self._place, self._note_loss = start, where, note_loss
-        self._gradients = 0
+        self._gradients = self._updates_seen = self._updates_outside_loops = 0
         self._seen_sites: Set[str] = set()  # of the innermost loops around gradients
         self._unfollowed: Optional[List[Any]] = None  # the frames in such loops at a site's first gradient
-        self._updates_then = 0
         self._hook()
 
     def weights(self) -> List[Any]:
@@ -96,14 +96,21 @@ class Updates:
     def _look_for_loops(self) -> None:
         """A loop that is still running at the gradient after an update has to be a followed one."""
         site = self._place.stack[-1].site
+        has_updated, self._updates_seen = self._place.count_updates() > self._updates_seen, \
+            self._place.count_updates()
+        self._updates_outside_loops += not site and has_updated
+        if self._updates_outside_loops == _MOST_OUTSIDE_LOOPS:
+            self._start.name_unsaved(
+                "the script trains outside of any loop, as in list(map(...)) or by recursion, so onward "
+                "saves none of those steps. A `for` loop around the step avoids that")
         if self._unfollowed is None:
             if site not in self._seen_sites:
                 if not self._seen_sites:
                     self.before_first_gradient()
                 self._seen_sites.add(site)
-                self._unfollowed, self._updates_then = self._find_unfollowed(), self._place.count_updates()
+                self._unfollowed = self._find_unfollowed()
             return
-        if self._place.count_updates() == self._updates_then:
+        if not has_updated:
             return
         frames = [each for each in self._find_unfollowed() if each in self._unfollowed]
         self._unfollowed = None

@@ -3,6 +3,9 @@
 A *worker* draws random numbers, and may change its dataset. Now and then it sends a *snapshot* of both along
 with a batch. A copy has each worker's snapshot, and the indices that the worker has been given since. In a
 new start the worker loads the snapshot, and then loads those batches again for nothing.
+
+A stream is read again from its epoch's beginning. So only its persistent workers need a snapshot, from the
+end of the epoch before.
 """
 import collections
 import contextlib
@@ -27,7 +30,7 @@ from . import generators
 MOST_AHEAD = 4  # A wrapper that holds more batches may be a buffer that shuffles.
 _LEAST_GAP_S, _SNAPSHOT_SHARE = 0.5, 0.01  # of a worker's time
 _CONSTANT_BYTES, _MOST_BYTES, _MOST_ORDERS = 1 << 20, 1 << 28, 1 << 16
-_EARLIER = -1  # the number of a batch of an earlier epoch
+_EARLIER, _NEWS = -1, -2  # in place of a batch's number: of an earlier epoch, and for a message of a worker
 
 
 # ---- in a worker
@@ -71,9 +74,10 @@ class _Worker:
         self._baseline = Baseline({}, _WorkerSight(), has_modules=False)
         with contextlib.suppress(Exception), undisturbed():  # The check finds out if the dataset mattered.
             self._baseline = Baseline({"data": roots}, _WorkerSight(), has_modules=False)
-        self._beginning = self._unsent = self._take_snapshot()
+        self.is_in_epoch = False
+        self._beginning = self._unsent = self.take_snapshot()
 
-    def _take_snapshot(self) -> Optional[bytes]:
+    def take_snapshot(self) -> Optional[bytes]:
         """Without a snapshot, a new start loads all batches since the one before."""
         begin_s, snapshot = time.monotonic(), None
         with contextlib.suppress(Exception), undisturbed():
@@ -83,8 +87,13 @@ class _Worker:
             if not capture.uncopyable and sum(sizes) <= _MOST_BYTES:
                 text = json.dumps([tree, sizes]).encode()
                 snapshot = b"".join([text, b"\0", *map(_as_bytes, capture.blobs)])
+        self._draws = generators.checksum()
         self._due_s = time.monotonic() + max(_LEAST_GAP_S, (time.monotonic() - begin_s) / _SNAPSHOT_SHARE)
         return snapshot
+
+    def has_drawn(self) -> bool:
+        """Whether a stream has drawn random numbers since a snapshot, in an epoch that was broken off."""
+        return self.is_in_epoch and self._draws != generators.checksum()
 
     def load(self, snapshot: Optional[bytes]) -> None:
         text, _, data = (snapshot or self._beginning or b"").partition(b"\0")
@@ -102,7 +111,7 @@ class _Worker:
         if self._unsent:
             reply, self._unsent = Reply(batch, self._unsent, True), None
             return reply
-        snapshot = self._take_snapshot() if time.monotonic() >= self._due_s else None
+        snapshot = self.take_snapshot() if time.monotonic() >= self._due_s else None
         return Reply(batch, snapshot, False) if snapshot else batch
 
 
@@ -114,27 +123,46 @@ def _as_tensor(data: bytes) -> Any:
     return torch.frombuffer(bytearray(data), dtype=torch.uint8) if data else torch.empty(0, dtype=torch.uint8)
 
 
-_plain_fetch = _utils.fetch._MapDatasetFetcher.fetch
+_PLAIN_FETCHES = {kind: kind.fetch
+                  for kind in (_utils.fetch._MapDatasetFetcher, _utils.fetch._IterableDatasetFetcher)}
+_worker: Optional[_Worker] = None  # It outlives the fetcher, which is made anew for each epoch.
 
 
 def _fetch(fetcher: Any, order: Any) -> Any:
-    """A worker makes a new fetcher for each epoch, so its _Worker is kept with the class."""
-    kind = type(fetcher)
+    global _worker
+    plain, is_stream = _PLAIN_FETCHES[type(fetcher)], hasattr(fetcher, "dataset_iter")
     if type(order) is Order:
-        fetcher.is_ordered = True
-        if not hasattr(kind, "worker"):
-            kind.worker = _Worker(fetcher)
+        fetcher.is_ordered, _worker = True, _worker or _Worker(fetcher)
         if order.resume:
-            kind.worker.load(order.resume[0])
+            _worker.load(order.resume[0])
             for indices in order.resume[1]:
-                _plain_fetch(fetcher, indices)
+                plain(fetcher, indices)
+            if is_stream:
+                fetcher.dataset_iter = iter(fetcher.dataset)
+        elif is_stream and _worker.has_drawn():
+            _tell_rank(sys._getframe(1), None)
         order = order.indices
-    batch = _plain_fetch(fetcher, order)
-    return kind.worker.reply(batch) if hasattr(fetcher, "is_ordered") else batch
+    if not _worker or not hasattr(fetcher, "is_ordered"):  # The dataset has a loader of its own.
+        return plain(fetcher, order)
+    if not is_stream:
+        return _worker.reply(plain(fetcher, order))
+    try:
+        _worker.is_in_epoch = True
+        return plain(fetcher, order)
+    except StopIteration:
+        _worker.is_in_epoch = False
+        _tell_rank(sys._getframe(1), _worker.take_snapshot())
+        raise
+
+
+def _tell_rank(loop: Any, snapshot: Optional[bytes]) -> None:
+    """`loop` is the frame of PyTorch's loop in a worker. None: a new start could not repeat an epoch."""
+    loop.f_locals["data_queue"].put((_NEWS, (loop.f_locals["worker_id"], snapshot)))
 
 
 def _receive(*parts: Any) -> Order:
-    _utils.fetch._MapDatasetFetcher.fetch = _fetch
+    for kind in _PLAIN_FETCHES:
+        kind.fetch = _fetch
     return Order(*parts)
 
 
@@ -178,9 +206,8 @@ class Team:
 
     def __init__(self, iterator: Any, name_unsaved: Callable[[str], None]) -> None:
         self._name_loss = functools.partial(
-            name_unsaved, f"the loading processes of a {type(iterator._dataset).__name__} hold something "
-            "that onward cannot copy, so a restart would miss their random numbers: onward.ignore() in the "
-            "script leaves out a cache or a handle")
+            name_unsaved, f"onward cannot copy the loading processes of a {type(iterator._dataset).__name__}"
+            ", so a restart would miss their random numbers: persistent_workers=False avoids that")
         self.stand_in: List[Any] = []
         self._histories = iterator._index_queues = [_History(self, each) for each in iterator._index_queues]
         self._open: Dict[int, Tuple[_History, List[Any]]] = {}  # the orders whose batches are not handed out
@@ -273,3 +300,21 @@ class Team:
                 self._stale[number] += 1
         self._unsent = set(waiting)
         self.release()
+
+
+class StreamTeam(Team):
+    """The persistent workers of a stream."""
+
+    def place(self, history: _History, order: List[Any]) -> None:
+        self._placed += 1
+        history.send(*history.orders.pop()[:2])
+
+    def receive(self, wanted: int, plain: Any) -> Any:
+        number, data = plain()
+        while type(number) is int and number == _NEWS:
+            if data[1] is None:
+                self._name_loss()
+            else:
+                self._histories[data[0]].snapshot = _as_tensor(data[1])
+            number, data = plain()
+        return number, data
