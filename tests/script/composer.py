@@ -139,7 +139,8 @@ CHANGES = {
     "none": Part(),
     "optimizer": Part(step="if step == AT:\n    optimizer = torch.optim.SGD(model.parameters(), 0.01, 0.9)"),
     "schedule": Part("late_schedule = None", "if step == AT:\n    late_schedule = torch.optim.lr_scheduler."
-                     "LambdaLR(optimizer, lambda i: 1 / (1 + i))\nif late_schedule:\n    late_schedule.step()"),
+                     "LambdaLR(optimizer, lambda i: 1 / (1 + i))\n"
+                     "if late_schedule:\n    late_schedule.step()"),
     "thaw": Part("model[0].requires_grad_(False)", "if step == AT:\n    model.requires_grad_(True)"),
     "tensor_hook": Part(step="if step == AT:\n    model[3].weight.register_hook(lambda grad: grad * 0.5)"),
     "module_hook": Part("handle = None", "if step % 7 == AT % 7:\n    handle and handle.remove()\n"

@@ -16,7 +16,7 @@ SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_fo
 
 @pytest.mark.parametrize("shape", SHAPES)
 def test_comes_back(task, shape):
-    comes_back(task, f"shapes_loops.{shape}", repeated_steps=8)
+    comes_back(task, f"shapes_loops.{shape}", repeated_steps=8, apart=99, early=(2, 11, 27))
 
 
 @pytest.mark.parametrize("shape", ["generator_in_slices", "generator_in_list", "lasting_workers",

@@ -24,12 +24,12 @@ def begun(task, shape, **variables):
     return made, expected, first
 
 
-def comes_back(task, shape, repeated_steps=6):
+def comes_back(task, shape, repeated_steps=6, apart=9, early=(2, 10, 11, 20)):
     made, expected, first = begun(task, shape)
     assert first.warnings == []
     assert len(made.snapshots) >= len(first.steps) - 3
     steps = sorted(made.snapshots)
-    for step in sorted({*steps[::-1][::9], 2, 10, 11, 20} & {*steps}, reverse=True):
+    for step in sorted({*steps[::-1][::apart], *early} & {*steps}, reverse=True):
         again = made.start(step, saves=lambda _: False)
         assert (again.difference, again.warnings) == (None, []), step
         assert again.result.get("value") == expected["value"], (step, made.text("work.err"))

@@ -18,3 +18,9 @@ is_as_under_torchrun() { # TASK OUTPUT: each line of the files and of the output
     for file in log.0 log.1; do cmp "$outputs/plain/$file" "$outputs/$1/$file" || fail "$1: $file differs"; done
     grep '^step [0-9]* [0-9a-f]*$' "$2" | diff "$outputs/plain/out" - || fail "$1: the output differs"
 }
+run_script_tests() { # SECONDS ARGUMENT...: pytest, for tests/script
+    seconds=$1
+    shift
+    PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 OMP_NUM_THREADS=1 timeout -k 10 "$seconds" env LD_PRELOAD="$(cd "$builddir" && pwd)/.libs/libonward-files.so.0" \
+        "$python" -m pytest -q -p no:cacheprovider --basetemp "$outputs/pytest" "$@" >"$work/pytest.log" 2>&1 </dev/null || fail pytest
+}
