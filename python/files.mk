@@ -43,32 +43,40 @@ python_files = \
 	python/onward/_runtime/wire.py \
 	python/onward/_script/__init__.py \
 	python/onward/_script/chance.py \
+	python/onward/_script/check/__init__.py \
+	python/onward/_script/check/drill.py \
+	python/onward/_script/check/drill_clock.py \
+	python/onward/_script/check/drill_plan.py \
+	python/onward/_script/check/drill_variables.py \
+	python/onward/_script/check/fingerprints.py \
+	python/onward/_script/check/journal.py \
+	python/onward/_script/check/judge.py \
+	python/onward/_script/check/written.py \
 	python/onward/_script/clocks.py \
-	python/onward/_script/drill.py \
-	python/onward/_script/drill_clock.py \
-	python/onward/_script/drill_plan.py \
-	python/onward/_script/drill_variables.py \
+	python/onward/_script/data/__init__.py \
+	python/onward/_script/data/generators.py \
+	python/onward/_script/data/iterators.py \
+	python/onward/_script/data/loaders.py \
+	python/onward/_script/data/records.py \
+	python/onward/_script/data/threads.py \
+	python/onward/_script/data/workers.py \
 	python/onward/_script/entry.py \
 	python/onward/_script/export.py \
-	python/onward/_script/files.py \
-	python/onward/_script/files_compressed.py \
-	python/onward/_script/files_hdf5.py \
-	python/onward/_script/files_mapped.py \
-	python/onward/_script/files_sqlite.py \
-	python/onward/_script/files_temporary.py \
-	python/onward/_script/fingerprints.py \
-	python/onward/_script/generators.py \
+	python/onward/_script/files/__init__.py \
+	python/onward/_script/files/compressed.py \
+	python/onward/_script/files/hdf5.py \
+	python/onward/_script/files/libfiles.py \
+	python/onward/_script/files/mapped.py \
+	python/onward/_script/files/sqlite.py \
+	python/onward/_script/files/sqlite_changes.py \
+	python/onward/_script/files/sqlite_log.py \
+	python/onward/_script/files/temporary.py \
 	python/onward/_script/heads.py \
-	python/onward/_script/iterators.py \
-	python/onward/_script/journal.py \
-	python/onward/_script/judge.py \
 	python/onward/_script/launchers.py \
-	python/onward/_script/libfiles.py \
-	python/onward/_script/loaders.py \
 	python/onward/_script/member.py \
 	python/onward/_script/model.py \
-	python/onward/_script/omissions.py \
 	python/onward/_script/notes.py \
+	python/onward/_script/omissions.py \
 	python/onward/_script/output.py \
 	python/onward/_script/place.py \
 	python/onward/_script/preload.py \
@@ -77,19 +85,14 @@ python_files = \
 	python/onward/_script/saving.py \
 	python/onward/_script/signals.py \
 	python/onward/_script/snapshot.py \
-	python/onward/_script/sqlite_changes.py \
-	python/onward/_script/sqlite_log.py \
 	python/onward/_script/start.py \
 	python/onward/_script/state.py \
 	python/onward/_script/steps.py \
-	python/onward/_script/threads.py \
 	python/onward/_script/trackers.py \
 	python/onward/_script/training.py \
 	python/onward/_script/transfer.py \
 	python/onward/_script/updates.py \
 	python/onward/_script/way.py \
-	python/onward/_script/workers.py \
-	python/onward/_script/written.py \
 	python/onward/_script/yields.py \
 	python/onward/_site/onward_script.py \
 	python/onward/_site/sitecustomize.py \

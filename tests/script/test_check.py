@@ -5,7 +5,8 @@ import struct
 
 import pytest
 
-from onward._script import member, written
+from onward._script import member
+from onward._script.check import written
 from onward._variables import restore
 
 

@@ -5,7 +5,7 @@ from typing import Any, Dict, Iterator, List, Optional
 
 from .._variables.restore import Mismatch
 from . import files, heads, model
-from .iterators import Iterators
+from .data.iterators import Iterators
 from .place import Loop, Place
 from .snapshot import FIRST_DATA
 from .state import Copy, State

@@ -8,9 +8,9 @@ import torch
 from .._variables import memory
 from .._variables.sight import undisturbed
 from . import files, heads, member, model, omissions, rewriting
+from .data.threads import Threads
 from .place import Loop, Place
 from .state import FORMAT, Copy, State
-from .threads import Threads
 from .transfer import Transfer, to_host
 from .updates import Updates
 

@@ -10,8 +10,9 @@ from typing import Any, List, Set
 from .._ranks.imports import after_import
 from .._runtime import stack_dump
 from .._variables import choices
-from . import drill_clock, files, member, notes, place, preload, rewriting
+from . import files, member, notes, place, preload, rewriting
 from .chance import Chance
+from .check import drill_clock
 from .output import Output
 from .signals import Signals
 from .snapshot import Snapshot

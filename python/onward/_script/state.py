@@ -12,8 +12,9 @@ from .._variables.capture import Capture
 from .._variables.fields import ABSENT
 from .._variables.restore import Restore
 from .._variables.sight import Sight, undisturbed
-from . import clocks, generators
-from .iterators import Iterators
+from . import clocks
+from .data import generators
+from .data.iterators import Iterators
 from .place import Loop
 from .yields import Handed
 

@@ -10,17 +10,18 @@ import zlib
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
 from .._variables.sight import undisturbed
-from . import files, generators, member
-from .drill import Drill
-from .fingerprints import Collector, Fingerprint
-from .iterators import Iterators
-from .journal import Journal
-from .judge import Judge
+from . import files, member
+from .check.drill import Drill
+from .check.fingerprints import Collector, Fingerprint
+from .check.journal import Journal
+from .check.judge import Judge
+from .check.written import Written
+from .data import generators
+from .data.iterators import Iterators
 from .place import Place
 from .saving import Saver
 from .state import State
 from .updates import Updates
-from .written import Written
 
 _WITNESS_STEPS = 3
 

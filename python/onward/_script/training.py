@@ -1,8 +1,8 @@
 """Puts together the parts that need PyTorch, once the script has imported it."""
 from typing import Any
 
-from .fingerprints import Collector
-from .iterators import Iterators
+from .check.fingerprints import Collector
+from .data.iterators import Iterators
 from .place import Place
 from .restoring import Restorer
 from .saving import Saver

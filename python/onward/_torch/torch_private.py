@@ -1,6 +1,6 @@
 """The private names of PyTorch that this package uses. Check them first when a new release fails.
 
-_script/loaders.py also replaces private methods of the DataLoader's iterators.
+_script/data/loaders.py also replaces private methods of the DataLoader's iterators.
 """
 import contextlib
 import os

@@ -1,6 +1,6 @@
 """How a copy holds the objects that stand for open files.
 
-The bytes of a file with a name are in no copy: they follow the state (_script/files.py), and that room also
+The bytes of a file with a name are in no copy: they follow the state (_script/files), and that room also
 moves the objects of a repeated setup to the real files. So a state only says how to open the file again, and
 where the object stands in it. The state of a closed object is None.
 """
@@ -245,7 +245,7 @@ def _make_hdf5(kind: Any, state: Any) -> Any:
 # ---- SQLite
 
 def _link(connection: Any) -> Any:
-    """_script/files_sqlite.py gives one to each connection of a file."""
+    """_script/files/sqlite.py gives one to each connection of a file."""
     return getattr(connection, "onward_link", None)
 
 

@@ -5,7 +5,7 @@
  *     1         the same          starts afresh, and loads every batch
  *     2         an older one      the same
  *
- * A doubt leads to attempt 1, and only a proof beyond it (python/onward/_script/judge.py).
+ * A doubt leads to attempt 1, and only a proof beyond it (python/onward/_script/check/judge.py).
  * After the last attempt the task fails with all state kept, and a resume begins with attempt 0.
  * RUN/retries.json carries the attempt from one start to the next. */
 #ifndef TORCHRUN_RETRIES_H

@@ -7,7 +7,7 @@
  * which shows the results that vary anyway twin       repeats `plain` as it is, if the script
  * cannot run with such clocks
  *
- * python/onward/_script/drill.py is the ranks' part. */
+ * python/onward/_script/check/drill.py is the ranks' part. */
 #include "cli/drill/script_drill.h"
 
 #include <errno.h>
@@ -40,7 +40,7 @@ struct trial {
     int64_t steps, restored_step; /* of its last start */
 };
 
-/* python/onward/_script/drill_plan.py makes it. */
+/* python/onward/_script/check/drill_plan.py makes it. */
 struct plan {
     json_int_t steps, last, copy;  /* last 0: the script runs to its end */
     int has_epoch, has_evaluation; /* before the copy */

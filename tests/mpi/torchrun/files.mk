@@ -14,4 +14,5 @@ EXTRA_DIST += tests/mpi/lib/torchrun.sh tests/mpi/torchrun/held_orders.c tests/m
 	tests/script/shapes_check.py tests/script/test_check.py \
 	tests/script/conftest.py tests/script/shapes.py tests/script/test_entry.py \
 	tests/script/test_member.py tests/script/test_preload.py tests/script/test_shapes.py \
-	tests/script/shapes_files.py tests/script/test_files.py
+	tests/script/shapes_files.py tests/script/test_files.py \
+	tests/script/shapes_objects.py tests/script/test_objects.py tests/script/test_harmless.py

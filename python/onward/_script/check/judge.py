@@ -8,8 +8,8 @@ import math
 import os
 from typing import Any, Callable, Dict, Set
 
-from .._torch import torch_private
-from . import member, notes
+from ..._torch import torch_private
+from .. import member, notes
 from .fingerprints import Fingerprint
 
 # For each aspect: its name, the words for a difference, and the aspects that cannot repeat without it.

@@ -9,10 +9,10 @@ from typing import Any, Callable, Deque, Dict, Iterator, List, NamedTuple, Tuple
 
 import torch
 
-from .._variables import memory
-from .._variables.memory import as_buffer
-from .._variables.sight import undisturbed
-from . import place
+from ..._variables import memory
+from ..._variables.memory import as_buffer
+from ..._variables.sight import undisturbed
+from .. import place
 
 _SAMPLE = 256
 

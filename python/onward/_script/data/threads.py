@@ -13,8 +13,8 @@ import time
 import weakref
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
-from .._variables.ownership import is_own_file
-from . import place
+from ..._variables.ownership import is_own_file
+from .. import place
 
 _LOOK_S = 0.002
 _SERVICE_S = 3.0  # A daemon or a thread of the setup that is busy for longer is taken to be endless.

@@ -1,6 +1,6 @@
 """Lets the script's files follow its state, by libonward-files (doc/developers/files.md).
 
-That library sees bytes. The modules files_*.py add what only Python's objects know.
+That library sees bytes. The modules of this folder add what only Python's objects know.
 """
 import _imp
 import builtins
@@ -14,8 +14,8 @@ import sys
 import weakref
 from typing import Any, Dict, Optional
 
-from .._ranks.imports import after_import
-from . import files_compressed, files_hdf5, files_mapped, files_sqlite, files_temporary, libfiles
+from ..._ranks.imports import after_import
+from . import compressed, hdf5, libfiles, mapped, sqlite, temporary
 from .libfiles import check, fetch, library, place_of
 
 suspended, warnings = libfiles.suspended, libfiles.warnings
@@ -58,7 +58,7 @@ def _hook_safetensors(module: Any) -> None:
 
 
 def _hook_compressor(module: Any) -> None:
-    files_compressed.hook(module)
+    compressed.hook(module)
     module.open = functools.update_wrapper(functools.partial(_open_watched, module.open), module.open)
 
 
@@ -66,12 +66,12 @@ def watch_writers() -> None:
     """Call this before any library is imported."""
     for name in ("safetensors.torch", "safetensors.numpy"):
         after_import(name, _hook_safetensors)
-    for name in files_compressed.CLASSES:
+    for name in compressed.CLASSES:
         after_import(name, _hook_compressor)
-    after_import("h5py", files_hdf5.hook)
-    after_import("mmap", files_mapped.hook)
-    after_import("sqlite3", files_sqlite.hook)
-    after_import("tempfile", files_temporary.hook)
+    after_import("h5py", hdf5.hook)
+    after_import("mmap", mapped.hook)
+    after_import("sqlite3", sqlite.hook)
+    after_import("tempfile", temporary.hook)
     # A partial, like the built-in function, does not become a method in a class.
     watched = functools.update_wrapper(functools.partial(_open_watched, io.open), io.open)
     vars(builtins)["open"] = vars(io)["open"] = watched
@@ -111,12 +111,12 @@ def begin(run: str, rank: int, ranks: int, start: int, record: Optional[bytes], 
     """
     of_library, _, own = (record or b"").partition(_OWN_PART)
     noted = json.loads(own or "{}")
-    files_sqlite.begin(run, rank, start, noted.get("sqlite"), record is not None, goes_back)
+    sqlite.begin(run, rank, start, noted.get("sqlite"), record is not None, goes_back)
     check(library.onward_files_begin_script(
         os.fsencode(run), rank, ranks, ctypes.c_int64(start), record and of_library,
         ctypes.c_size_t(len(of_library)), goes_back * _GO_BACK | is_careful * _HIDE_PREPARED))
-    files_hdf5.mark_closed(noted.get("hdf5", ()))
-    files_temporary.begin(f"{seed} {rank}", noted.get("temporary"))
+    hdf5.mark_closed(noted.get("hdf5", ()))
+    temporary.begin(f"{seed} {rank}", noted.get("temporary"))
     if record:
         _load_libraries_from_scratch()
 
@@ -128,31 +128,31 @@ def has_prepared() -> bool:
 def end_setup() -> None:
     flush()
     check(library.onward_files_end_setup())
-    files_sqlite.end_setup()
-    files_temporary.end_setup()
+    sqlite.end_setup()
+    temporary.end_setup()
 
 
 def arrive() -> None:
     flush()
-    with files_compressed.renewed(), files_hdf5.reopened():
+    with compressed.renewed(), hdf5.reopened():
         check(library.onward_files_arrive())
-    files_mapped.arrive()
-    files_sqlite.arrive()
+    mapped.arrive()
+    sqlite.arrive()
     vars(ctypes)["_dlopen"], vars(sys.modules["_imp"])["create_dynamic"] = _plain_loaders
 
 
 def note(step: int) -> bytes:
     flush()
-    files_compressed.complete()
-    own = {"hdf5": files_hdf5.complete(), "sqlite": files_sqlite.note(), "temporary": files_temporary.note()}
+    compressed.complete()
+    own = {"hdf5": hdf5.complete(), "sqlite": sqlite.note(), "temporary": temporary.note()}
     return fetch(library.onward_files_note, ctypes.c_int64(step)) + _OWN_PART + json.dumps(own).encode()
 
 
 def detach() -> None:
     """From now on no write of this rank reaches the user's files. The rank still sees its own writes."""
     flush()
-    files_hdf5.mark_closed(files_hdf5.complete())
-    files_sqlite.detach()
+    hdf5.mark_closed(hdf5.complete())
+    sqlite.detach()
     check(library.onward_files_detach())
     _load_libraries_from_scratch()
 
@@ -165,4 +165,4 @@ def written() -> Dict[str, int]:
     flush()
     pairs = (each.split(b" ", 1) for each in fetch(library.onward_files_written).split(b"\0")[:-1])
     return {os.fsdecode(path): int(offset) for offset, path in pairs
-            if os.fsdecode(path) not in files_sqlite.paths}
+            if os.fsdecode(path) not in sqlite.paths}

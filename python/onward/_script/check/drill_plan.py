@@ -8,7 +8,7 @@ from typing import Any, Dict, List, Optional
 
 import torch
 
-from . import place
+from .. import place
 
 # A script that ends within _SHORT_S is run to its end. None is watched for much longer than _LONG_S.
 _SHORT_S, _LONG_S = 20.0, 180.0

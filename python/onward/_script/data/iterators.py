@@ -16,33 +16,21 @@ import weakref
 from types import GeneratorType
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
-import torch
 from torch.utils.data import DataLoader
 
-from .._variables.fields import ABSENT, own_dictionary
-from .._variables.restore import Mismatch
-from .._variables.rules import Kind, kind_of
+from ..._variables.fields import ABSENT
+from ..._variables.restore import Mismatch
+from ..._variables.rules import Kind, kind_of
 from . import generators, loaders
 from .loaders import Loaders, is_loader_iterator
+from .records import TRANSPARENT, Record, find_draws, sources_of
 from .threads import Threads
-from .workers import MOST_AHEAD
 
 _SAMPLES: Any = ([], (), range(1), range(1 << 64), {}, {}.values(), {}.items(), set(), "a", "ä", b"")
 _PLAIN = frozenset(type(iter(each)) for each in _SAMPLES) | {type(reversed([])), reversed}
 _CONTAINERS = (list, tuple, range, dict, set, str)
-_TRANSPARENT = (enumerate, zip, map, itertools.islice)  # These take one item of each source for their own.
-_MOST_NOTES, _MOST_RECORDS, _PROGRESS_S, _RUN = 64, 256, 5.0, 1024
+_MOST_RECORDS, _PROGRESS_S, _RUN = 256, 5.0, 1024
 _QUEUE_S = 600.0  # for one item of a thread
-_numbers = itertools.count(1)
-
-
-def _sources(iterator: Any) -> List[Any]:
-    if type(iterator) not in _TRANSPARENT:
-        return [iterator]
-    inner = [
-        each for part in gc.get_referents(iterator) for each in (part if type(part) is tuple else (part,))
-    ]
-    return [source for each in inner if hasattr(type(each), "__next__") for source in _sources(each)]
 
 
 def _call_of(generator: Any) -> Any:
@@ -55,14 +43,6 @@ def _call_of(generator: Any) -> Any:
     if not functions or code.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS) or ".0" in names:
         return None
     return functions[0], {name: generator.gi_frame.f_locals[name] for name in names}
-
-
-def _find_draws(source: Any) -> Tuple[List[Any], List[Any]]:
-    """Returns what decides a loader's order: its own generators, and its samplers with an epoch."""
-    owners = loaders.samplers_of(source) if issubclass(type(source), DataLoader) else []
-    found = [own_dictionary(each).get("generator") for each in owners]
-    return ([each for each in found if type(each) is torch.Generator],
-            [each for each in owners if type(own_dictionary(each).get("epoch")) is int])
 
 
 def _set_epochs(samplers: List[Any], epochs: List[Any]) -> None:
@@ -80,70 +60,6 @@ def _taker(iterator: Any) -> Callable[[], Any]:
         return zip(*iterator.__reduce__()[1][1:]).__next__
     return functools.partial(iterator.get, timeout=_QUEUE_S) if isinstance(iterator, queue.Queue) else \
         iterator.__next__
-
-
-class Record:
-    """The history of one iterator. `origin` is what iter() was called on, or a generator's call."""
-
-    def __init__(self, iterator: Any, step: int, origin: Any = None) -> None:
-        self.step, self.origin = step, origin
-        self.ordinal = 0  # among the iterators of the same name that were met in that step
-        self.name = getattr(iterator, "__qualname__", type(iterator).__name__)
-        self.weak = weakref.ref(iterator) if type(iterator).__weakrefoffset__ else None
-        self.strong = None if self.weak else iterator
-        self.count = 0
-        self.has_ended = False
-        self.trains = False  # Steps end within its pulls, so it is a generator that place.py follows.
-        self.number = next(_numbers)
-        self.outer: Optional[int] = None  # the number of the record within whose pull its newest one was
-        self.count_before_outer = 0
-        self.outlives = False  # It has served several such records.
-        self.makers: List[Any] = []  # the records whose pull has made it, held weakly
-        self.is_plain_loader = False  # DataLoader's own code has made it from `origin`.
-        self.opening: Any = None  # the generators' states and the samplers' epochs before it was made
-        self.notes: Dict[int, Any] = {}  # the states before each pull that changed them
-        self.epochs: Dict[int, List[Any]] = {}  # the epochs before each pull that found others
-        self.generators: List[Any] = []  # of its loaders
-        self.samplers: List[Any] = []  # those of its loaders that have an epoch
-        self.fetches: Dict[int, int] = {}  # the batches that its pulls have loaded, by the dataset's id
-        self.loaders: Dict[int, Any] = {}  # the newest loader's iterator for each dataset, held weakly
-        self.loader: Callable[[], Any] = lambda: None  # the newest of all
-        self.loader_count = self.most_ahead = 0  # A wrapper holds fewer batches once the stream has ended.
-        self.is_indexed = itertools.cycle not in map(type, _sources(iterator))  # That keeps the batches.
-
-    def get(self) -> Any:
-        return self.weak() if self.weak else self.strong
-
-    def meet_loader(self, iterator: Any) -> None:
-        self.loader = self.loaders[id(iterator._dataset)] = weakref.ref(iterator)
-        self.loader_count += 1
-        self.is_indexed &= loaders.can_skip(iterator)
-        if self.loader_count <= _MOST_NOTES:
-            own_generators, samplers = _find_draws(loaders.loader_of(iterator))
-            self.generators += [each for each in own_generators if each not in self.generators]
-            self.samplers += [each for each in samplers if not any(each is known for known in self.samplers)]
-
-    def note(self, states: List[Any], opens: bool) -> None:
-        """For the pull that has just been counted."""
-        last = self.count - 1
-        self.notes[last] = [opens, states]
-        if all(last - back in self.notes for back in range(MOST_AHEAD + 2)):  # Each pull draws numbers.
-            if not self.notes[last - MOST_AHEAD - 1][0]:
-                del self.notes[last - MOST_AHEAD - 1]
-        if len(self.notes) > _MOST_NOTES:
-            del self.notes[next(iter(self.notes))]
-
-    def note_epochs(self) -> None:
-        epochs = [each.epoch for each in self.samplers]
-        if not self.epochs or epochs != next(reversed(self.epochs.values())):
-            self.epochs[self.count] = epochs
-            if len(self.epochs) > _MOST_NOTES:
-                del self.epochs[next(iter(self.epochs))]
-
-    def ahead(self) -> Optional[int]:
-        """How many batches the wrappers hold, or None unless one item is one batch."""
-        leads = [count - self.count for count in self.fetches.values()]
-        return max(leads) if leads and 0 <= min(leads) and max(leads) <= MOST_AHEAD else None
 
 
 def _list_teams(record: Record) -> List[Tuple[Any, Any]]:
@@ -206,7 +122,7 @@ class Iterators:
         }
 
     def _records_of(self, iterator: Any) -> List[Record]:
-        shared = [each for each in _sources(iterator) if each is not iterator
+        shared = [each for each in sources_of(iterator) if each is not iterator
                   and (type(each) not in _PLAIN or self._find(each))]
         return [self._record(each) for each in (iterator, *shared)]
 
@@ -276,12 +192,12 @@ class Iterators:
         """The first five are those that copies of format 1 have."""
         owners = (source, getattr(source, "sampler", None)) if isinstance(source, DataLoader) else ()
         return [*generators.on_host(), *(getattr(each, "generator", None) for each in owners),
-                *_find_draws(source)[0]]
+                *find_draws(source)[0]]
 
     def _open(self, source: Any, make: Callable[[], Any], is_plain_loader: bool = False) -> Any:
         is_needed = is_plain_loader or not self._pulling and type(source) not in _CONTAINERS
         states = generators.read(self._generators_of(source)) if is_needed else None
-        epochs = [each.epoch for each in _find_draws(source)[1]]
+        epochs = [each.epoch for each in find_draws(source)[1]]
         iterator = make()
         self._has_opened = True
         if iterator is not source and kind_of(type(iterator)) is Kind.ITERATOR:
@@ -319,7 +235,7 @@ class Iterators:
         iterator = loop.iterator = iter(items)
         if type(iterator) in _PLAIN and iterator is not items:
             return
-        sources = _sources(iterator) if iterator is items else []
+        sources = sources_of(iterator) if iterator is items else []
         if sources and all(type(each) in _PLAIN and not self._find(each) for each in sources):
             return
         shared = [self._record(each) for each in sources if kind_of(type(each)) is Kind.ITERATOR
@@ -360,7 +276,7 @@ class Iterators:
         fields."""
         iterator = record.get()
         return any(loop.iterator is iterator for loop in loops if iterator is not None) or \
-            type(iterator) not in _TRANSPARENT and kind_of(type(iterator)) in (Kind.ITERATOR, Kind.CALLS)
+            type(iterator) not in TRANSPARENT and kind_of(type(iterator)) in (Kind.ITERATOR, Kind.CALLS)
 
     def describe(self, loops: List[Any], iterator: Any) -> Optional[Dict[str, Any]]:
         """`loops` are the running ones."""
@@ -414,7 +330,7 @@ class Iterators:
             iterator = origin[0](**origin[1])
         else:
             generators.write(self._generators_of(origin), saved["opening"] or [])
-            _set_epochs(_find_draws(origin)[1], saved.get("opening_epochs", []))
+            _set_epochs(find_draws(origin)[1], saved.get("opening_epochs", []))
             iterator = loaders.open_plainly(origin) if saved.get("is_plain_loader") else self._iter(origin)
         record = self._record(iterator)
         record.step, record.ordinal = saved["step"], saved.get("ordinal", 0)

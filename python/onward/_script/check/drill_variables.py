@@ -6,12 +6,12 @@ from typing import Any, Dict, Iterator, Optional, Tuple
 
 import torch
 
-from .._values import digests
-from .._variables import fields, memory, rules
-from .._variables.baseline import Baseline, Entry, describe_opaque
-from .._variables.fields import is_name
-from .._variables.memory import is_watched
-from .._variables.rules import Kind
+from ..._values import digests
+from ..._variables import fields, memory, rules
+from ..._variables.baseline import Baseline, Entry, describe_opaque
+from ..._variables.fields import is_name
+from ..._variables.memory import is_watched
+from ..._variables.rules import Kind
 
 _CHILDREN = re.compile(r"\._(?:modules|parameters|buffers)\['([^']*)'\]")
 

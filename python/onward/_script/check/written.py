@@ -7,7 +7,7 @@ either begins its line or comes from steps in which the script has read no clock
 import re
 from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
 
-from . import clocks, files, notes
+from .. import clocks, files, notes
 
 _NOTED_BYTES, _SEARCHED_BYTES, _MOST_FILES = 1 << 16, 1 << 20, 32
 _STREAMS = ("standard output", "standard error")

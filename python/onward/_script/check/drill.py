@@ -9,8 +9,9 @@ import signal
 import time
 from typing import Any, Callable, Dict, Optional
 
-from .._variables.sight import undisturbed
-from . import drill_clock, files, notes, output
+from ..._variables.sight import undisturbed
+from .. import files, notes, output
+from . import drill_clock
 from .drill_plan import Survey
 from .drill_variables import describe_all
 

@@ -15,9 +15,9 @@ from typing import Any, Callable, Deque, Dict, Iterator, List, Optional, Set
 import torch
 from torch.utils.data import DataLoader, IterableDataset, dataloader
 
-from .._ranks.imports import after_import
-from .._variables.fields import own_dictionary
-from . import place
+from ..._ranks.imports import after_import
+from ..._variables.fields import own_dictionary
+from .. import place
 from .workers import MOST_AHEAD, StreamTeam, Team
 
 _MOST_REFERENCES = _MOST_SAMPLERS = 8

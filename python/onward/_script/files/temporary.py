@@ -12,7 +12,7 @@ import time
 import zlib
 from typing import Any, Dict, Iterator, List, Optional
 
-from .._variables.ownership import is_own_file
+from ..._variables.ownership import is_own_file
 from .libfiles import suspended, warn
 
 _MARK = "_ow_"  # as in src/files/process.c
@@ -40,7 +40,7 @@ def hook(tempfile: Any) -> None:
     def get_names() -> Any:
         caller: Any = sys._getframe(1)
         maker = caller.f_locals
-        while caller.f_back and caller.f_globals.get("__name__") in ("tempfile", f"{__package__}.files"):
+        while caller.f_back and caller.f_globals.get("__name__") in ("tempfile", __package__):
             caller = caller.f_back
         if os.getpid() != _Own.process or not is_own_file(caller.f_code.co_filename):
             return plain()

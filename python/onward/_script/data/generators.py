@@ -7,7 +7,7 @@ from typing import Any, Dict, List
 
 import torch
 
-from .._variables.rules import calls_row
+from ..._variables.rules import calls_row
 
 
 def is_generator(value: Any) -> bool:

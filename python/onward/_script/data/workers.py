@@ -18,13 +18,13 @@ from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional, Set, 
 import torch
 from torch.utils.data import _utils
 
-from .._variables.baseline import Baseline
-from .._variables.capture import Capture
-from .._variables.memory import as_buffer
-from .._variables.ownership import own_modules
-from .._variables.restore import Restore
-from .._variables.rules import Kind
-from .._variables.sight import Sight, undisturbed
+from ..._variables.baseline import Baseline
+from ..._variables.capture import Capture
+from ..._variables.memory import as_buffer
+from ..._variables.ownership import own_modules
+from ..._variables.restore import Restore
+from ..._variables.rules import Kind
+from ..._variables.sight import Sight, undisturbed
 from . import generators
 
 MOST_AHEAD = 4  # A wrapper that holds more batches may be a buffer that shuffles.

@@ -15,7 +15,7 @@ import urllib.parse
 import weakref
 from typing import Any, Callable, Dict, Iterator, List, Optional, Set
 
-from .._variables.ownership import is_own_file
+from ..._variables.ownership import is_own_file
 from . import sqlite_changes, sqlite_log
 from .libfiles import path_of, surviving, suspended, warn
 from .sqlite_changes import Change, run

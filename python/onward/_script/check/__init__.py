@@ -1,0 +1,1 @@
+"""Compares what a restored script computes with what it has computed before (doc/developers/check.md)."""

@@ -1,0 +1,1 @@
+"""Brings a script's data to their place: iterators, loaders, loading processes and threads."""
