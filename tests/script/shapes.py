@@ -682,6 +682,7 @@ def in_coroutine():
 def in_library():
     import library_with_loop
     model, optimizer = begin()
+    torch.autograd.grad(model(torch.ones(2, 4)).sum(), model[0].bias)  # A gradient may precede the loop.
     library_with_loop.repeat(lambda: update(model, optimizer, torch.randn(4, 4)), STEPS)
     return model
 

@@ -13,7 +13,7 @@ from .place import Place
 from .state import is_of_onward, running_frames
 
 _MOST_GRADIENTS = 1024  # After so many without a step of any optimizer, the script updates by hand.
-_MOST_OUTSIDE_LOOPS = 16
+_MOST_OUTSIDE_LOOPS, _MOST_LOOKS = 16, 4
 _JUMPS = frozenset((*dis.hasjrel, *dis.hasjabs)) - {dis.opmap.get("JUMP_BACKWARD_NO_INTERRUPT", -1)}
 
 
@@ -35,7 +35,8 @@ class Updates:
         self._start, self._place, self._note_loss = start, where, note_loss
         self._gradients = self._updates_seen = self._updates_outside_loops = 0
         self._seen_sites: Set[str] = set()  # of the innermost loops around gradients
-        self._unfollowed: Optional[List[Any]] = None  # the frames in such loops at a site's first gradient
+        self._unfollowed: Optional[List[Any]] = None  # the frames in such loops at the last look
+        self._looks_left = 0
         self._hook()
 
     def weights(self) -> List[Any]:
@@ -108,12 +109,14 @@ class Updates:
                 if not self._seen_sites:
                     self.before_first_gradient()
                 self._seen_sites.add(site)
-                self._unfollowed = self._find_unfollowed()
+                self._unfollowed, self._looks_left = self._find_unfollowed(), _MOST_LOOKS
             return
         if not has_updated:
             return
-        frames = [each for each in self._find_unfollowed() if each in self._unfollowed]
-        self._unfollowed = None
+        running = self._find_unfollowed()
+        frames = [each for each in running if each in self._unfollowed]
+        self._looks_left -= 1  # The first gradient may have come before the training, as in a first test.
+        self._unfollowed = running if running and not frames and self._looks_left else None
         if not frames or self._place.is_on_the_way:
             return
         lessons = set().union(*(rewriting.name_lessons(each.f_code.co_filename, each.f_lineno)
