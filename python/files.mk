@@ -147,7 +147,6 @@ python_files = \
 	python/onward/_values/cutting.py \
 	python/onward/_values/digests.py \
 	python/onward/_values/frozen_file.py \
-	python/onward/_values/kept.py \
 	python/onward/_values/packing.py \
 	python/onward/_values/seeds.py \
 	python/onward/_values/tensor_pieces.py \
@@ -159,7 +158,9 @@ python_files = \
 	python/onward/_variables/choices.py \
 	python/onward/_variables/concurrency.py \
 	python/onward/_variables/fields.py \
+	python/onward/_variables/frames.py \
 	python/onward/_variables/functions.py \
+	python/onward/_variables/kept.py \
 	python/onward/_variables/harmless.py \
 	python/onward/_variables/layers.py \
 	python/onward/_variables/making.py \

@@ -17,7 +17,7 @@ from ._steps.parts import Parts, Weight
 from ._steps.shared_map import Workers, shared_map
 from ._steps.steps import Steps
 from ._values import seeds
-from ._values.kept import Values
+from ._variables.kept import Values
 
 if TYPE_CHECKING:
     from torch.distributed.device_mesh import DeviceMesh

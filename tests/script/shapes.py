@@ -475,6 +475,14 @@ def timed():
     return model, bool((numpy.diff(passed, axis=0) > 0).all())
 
 
+def kept_locals(rate=0.5):
+    options = locals()
+    model, optimizer = begin()
+    for _ in range(STEPS):
+        update(model, optimizer, torch.randn(4, 4) * options["rate"])
+    return model
+
+
 def broken_off():
     model, optimizer = begin()
     for step in itertools.count(1):

@@ -15,7 +15,8 @@ import torch
 from .._runtime import runtime
 from .._runtime.member import Member
 from .._torch.model import Model
-from .._values import kept, tree
+from .._values import tree
+from .._variables import kept
 
 FORMAT = 1
 TEXT = "state.text"

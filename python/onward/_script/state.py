@@ -1,12 +1,10 @@
 """Copies and loads all that a script has at the top of a loop: variables, iterators, chance and time."""
-import ctypes
 import functools
 import os
-import sys
 import time
 from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, Tuple
 
-from .._variables import choices
+from .._variables import choices, frames
 from .._variables.baseline import Baseline
 from .._variables.capture import Capture
 from .._variables.fields import ABSENT
@@ -19,7 +17,6 @@ from .place import Loop
 from .yields import Handed
 
 FORMAT = 2  # of the manifest
-_HAS_LIVE_LOCALS = sys.version_info >= (3, 13)  # Before, f_locals is a copy that has to be written back.
 _HERE = os.path.dirname(__file__)
 
 
@@ -34,11 +31,11 @@ def is_of_onward(frame: Any) -> bool:
 
 def running_frames(innermost: Any, outermost: Any) -> List[Any]:
     """Returns the script's frames, from its top down."""
-    frames = []
+    found = []
     while innermost is not None and innermost is not outermost:
-        frames += [] if is_of_onward(innermost) else [innermost]
+        found += [] if is_of_onward(innermost) else [innermost]
         innermost = innermost.f_back
-    return frames[::-1]
+    return found[::-1]
 
 
 class State:
@@ -50,20 +47,15 @@ class State:
 
     def _functions(self, loop: Loop) -> Dict[str, Any]:
         """A module's variables are its globals, which the baseline finds by itself."""
-        frames = [each for each in running_frames(loop.frame, self._start.outermost_frame)
-                  if each.f_code.co_name != "<module>"]
-        return {**{f"{depth}:{frame.f_code.co_name}": frame for depth, frame in enumerate(frames)},
+        running = [each for each in running_frames(loop.frame, self._start.outermost_frame)
+                   if each.f_code.co_name != "<module>"]
+        return {**{f"{depth}:{frame.f_code.co_name}": frame for depth, frame in enumerate(running)},
                 **self._iterators.threads.find_servants()}
 
     @staticmethod
-    def _scopes(frames: Dict[str, Any]) -> Dict[str, Dict[str, Any]]:
-        scopes = {"0:onward.keep": {f"kept{index}": each for index, each in enumerate(choices.kept)}}
-        for name, frame in frames.items():
-            variables = frame.f_locals
-            scopes[name] = dict(variables)
-            if not _HAS_LIVE_LOCALS and sys.gettrace() is None:
-                variables.clear()  # The frame's copy would keep this step's tensors alive.
-        return scopes
+    def _scopes(functions: Dict[str, Any]) -> Dict[str, Dict[str, Any]]:
+        return {"0:onward.keep": {f"kept{index}": each for index, each in enumerate(choices.kept)},
+                **{name: frames.read(frame) for name, frame in functions.items()}}
 
     def walk(self, loop: Loop) -> Baseline:
         self._iterators.threads.settle(has_jobs=False)
@@ -75,9 +67,9 @@ class State:
 
     def copy(self, loop: Loop, is_light: bool, left_out: Collection[int] = ()) -> Tuple[Copy, Capture]:
         assert self.baseline
-        frames = self._functions(loop)
+        functions = self._functions(loop)
         describe = functools.partial(self._iterators.describe, loop.place.stack)
-        capture = Capture(self.baseline, describe, is_light, frames, left_out)
+        capture = Capture(self.baseline, describe, is_light, functions, left_out)
         # Loading processes keep the data that they were forked with, and no later load reaches them.
         capture.has_data = self._iterators.loaders.has_workers
         extra = {"generators": generators.read(generators.everywhere()), "clocks": clocks.read(),
@@ -86,7 +78,7 @@ class State:
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
                  "handed": [each.handed and each.handed.items for each in loop.place.stack]}
         capture.replayed = functools.partial(self._iterators.list_replayed, loop.place.stack)
-        tree = capture.run(self._scopes(frames), extra)
+        tree = capture.run(self._scopes(functions), extra)
         tree["pulls"] = capture.node(loop.pulls and self._iterators.describe_record(loop.pulls.records[0]))
         # The loops of a suspended generator have earlier copies, and no iterator can go back to those.
         tree["leaves_iterators"] = is_light and bool(loop.place.suspended)
@@ -110,12 +102,7 @@ class State:
             scopes = self._scopes(restore.frames)
             restore.load_objects(scopes)
         for name, frame in restore.frames.items():
-            variables = frame.f_locals
-            for variable, value in scopes[name].items():
-                variables[variable] = value
-            if not _HAS_LIVE_LOCALS:
-                ctypes.pythonapi.PyFrame_LocalsToFast(ctypes.py_object(frame), 0)
-        self._scopes(restore.frames)
+            frames.write(frame, scopes[name])
 
     def _load_iterators(self, restore: Restore, tree: Dict[str, Any]) -> None:
         """Iterators that go on are advanced before the load, as that changes variables. Others are made again

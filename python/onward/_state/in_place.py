@@ -7,7 +7,7 @@ import torch
 from .._torch import torch_private
 from .._torch.model import Model
 from .._values import packing, tree
-from .._values.kept import Kept, has_state_dict
+from .._variables.kept import Kept, has_state_dict
 from .frozen import Frozen
 
 LARGE_BYTES = 4096  # A smaller tensor is simply packed and made anew.

@@ -10,7 +10,7 @@ import sys
 import time
 from typing import Any, Callable, Dict, List, Optional
 
-from .._values.kept import has_state_dict
+from .._variables.kept import has_state_dict
 
 _SHARE_OF_TIME, _MOST_CREDIT_S = 0.005, 0.1  # Steps that are too short for that go without.
 _MOST_ARRAY_BYTES = 16 << 20

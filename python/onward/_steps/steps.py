@@ -15,7 +15,7 @@ from .._data import sources
 from .._runtime import runtime
 from .._runtime.member import Member
 from .._values import packing, seeds, tree
-from .._values.kept import Kept
+from .._variables.kept import Kept
 from . import results
 from .loop import Loop
 from .rollback import Rollback

@@ -11,6 +11,7 @@ from types import CellType, CodeType
 from typing import Any, Dict, List, Optional, Set, Tuple
 
 from .fields import ABSENT, is_flat
+from .frames import read as read_frame
 
 _Codes = Dict[str, List[CodeType]]  # by the names of the functions and classes that lead to them
 
@@ -80,14 +81,6 @@ def contents(cell: CellType) -> Any:
         return ABSENT
 
 
-def _variable(frame: Any, name: str) -> Any:
-    variables = frame.f_locals
-    value = variables.get(name, ABSENT)
-    if type(variables) is dict and sys.gettrace() is None:
-        variables.clear()  # The frame's copy would keep this step's tensors alive.
-    return value
-
-
 def _is_cell_of(cell: CellType, frame: Any, name: str) -> bool:
     """Looks in the frame for a mark in the cell. No bytecode runs meanwhile, and so no other thread."""
     held, mark, partial = contents(cell), object(), functools.partial
@@ -97,7 +90,7 @@ def _is_cell_of(cell: CellType, frame: Any, name: str) -> bool:
              partial(delattr, cell, "cell_contents") if held is ABSENT
              else partial(setattr, cell, "cell_contents", held))
     is_marked = list(map(operator.methodcaller("__call__"), steps))[1] is mark
-    _variable(frame, name)
+    read_frame(frame)
     return is_marked
 
 
@@ -116,4 +109,5 @@ def cells_of(frames: Dict[str, Any]) -> Dict[Tuple[str, str], CellType]:
             cells.setdefault(id(contents(each)), []).append(each)
     return {(scope, name): cell for scope, frame in frames.items()
             for name in frame.f_code.co_cellvars + frame.f_code.co_freevars
-            for cell in cells.get(id(_variable(frame, name)), ()) if _is_cell_of(cell, frame, name)}
+            for cell in cells.get(id(read_frame(frame).get(name, ABSENT)), ())
+            if _is_cell_of(cell, frame, name)}

@@ -9,7 +9,7 @@ from .._sums.process_group import Meetings
 from .._torch import memory, torch_private
 from .._torch.transfer import as_bytes
 from .._values import tree
-from .._values.kept import Kept
+from .._variables.kept import Kept
 from .collectives import Collectives
 from .cut import Cut
 from .journal import Journal, Mirrors

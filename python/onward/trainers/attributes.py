@@ -6,7 +6,7 @@ from typing import Any, Dict, Iterable, Iterator, List
 import torch
 
 from .._values import seeds
-from .._values.kept import has_state_dict
+from .._variables.kept import has_state_dict
 
 
 def assign(holder: Dict[Any, Any], key: Any, value: Any) -> None:

@@ -6,7 +6,8 @@ import torch
 from .._data.ranks import RankBatch
 from .._ranks.world import world
 from .._steps.steps import Steps
-from .._values import kept, packing, tree
+from .._values import packing, tree
+from .._variables import kept
 
 
 def prove_ranks_differ(batch: RankBatch) -> bool:

@@ -1,11 +1,11 @@
 """The values that a program names in task.keep(): reads their state, and puts a state into them."""
-import ctypes as C
 import sys
 import types
 import weakref
 from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple
 
-from . import seeds
+from .._values import seeds
+from . import frames
 
 _PLAIN = (type(None), bool, int, float, complex, str, bytes, tuple, frozenset)
 How = Dict[str, str]  # by the path of a value: "same" if it is the object that was named, or its class
@@ -80,9 +80,7 @@ class _Variable:
         if self._globals is not None:
             self._globals[self._name] = value
         elif self._frame:
-            self._frame.f_locals[self._name] = value
-            if sys.version_info < (3, 13):  # There f_locals is a copy, which debuggers write back like this.
-                C.pythonapi.PyFrame_LocalsToFast(C.py_object(self._frame), 0)
+            frames.write(self._frame, {self._name: value})
 
 
 class Values:
