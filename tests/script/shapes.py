@@ -483,6 +483,19 @@ def kept_locals(rate=0.5):
     return model
 
 
+def optimizer_for_each_weight():
+    """As in Pyro: the table's order depends on the process."""
+    weights = [nn.Parameter(torch.randn(4)) for _ in range(6)]
+    optimizers = {each: torch.optim.Adam([each], 0.1) for each in random.SystemRandom().sample(weights, 6)}
+    for _ in range(STEPS):
+        (torch.stack(weights) * torch.randn(6, 4)).square().sum().backward()
+        for each in weights:
+            optimizers[each].step()
+            optimizers[each].zero_grad()
+        tick()
+    return weights
+
+
 def broken_off():
     model, optimizer = begin()
     for step in itertools.count(1):

@@ -35,3 +35,17 @@ handle.cycle = handle
 preload._freeze_objects()
 """
     assert subprocess.check_output([sys.executable, "-c", program], timeout=600) == b"closed"
+
+
+def test_package_that_fails_halfway_is_left_out(tmp_path, monkeypatch):
+    (tmp_path / "halfway").mkdir()
+    (tmp_path / "halfway" / "__init__.py").write_text("from . import part\nraise AttributeError\n")
+    (tmp_path / "halfway" / "part.py").touch()
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(preload, "_execute", lambda *_: None)
+    monkeypatch.setattr(preload.threading, "active_count", lambda: 1)
+    with socket.socket() as listener:
+        plan = {"listener": os.dup(listener.fileno()), "left_out": []}
+    preload._Preloader(str(tmp_path), plan).load(
+        {"steps": ["absent_library", "halfway"], "uses_gpus": False, "origins": {}})
+    assert plan["left_out"] == ["halfway"]

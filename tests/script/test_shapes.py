@@ -6,7 +6,7 @@ import pytest
 PLAIN = """epochs augmented loading_processes persistent_processes own_generator endless_shuffled opened_again
     generator_made_again sliced cycled prefetched two_loaders stream stateful_stream stateful_stream_ahead
     accumulating adversarial siblings phases folds odd_variables by_hand curriculum hidden_classes
-    foreign_stream cycled_by_class timed kept_locals""".split()
+    foreign_stream cycled_by_class timed kept_locals optimizer_for_each_weight""".split()
 LIBRARIES = {"hugging_face": "transformers.trainer", "lightning": "lightning",
              "stateful_loader": "torchdata.stateful_dataloader", "packed": "torchdata.stateful_dataloader",
              "tensorboard": "torch.utils.tensorboard"}

@@ -189,8 +189,13 @@ class _Preloader:
             from .._torch import torch_private
             # A process that has called the driver of CUDA cannot fork ranks that use a GPU.
             self._unguard = torch_private.guard_driver(self._refuse)
-        if self._is_unfit or threading.active_count() > 1 or torch and torch.cuda.is_initialized():
-            self._plan["left_out"].append(name.partition(".")[0])
+        # A package whose import has failed leaves its modules behind, and those spoil a rank's own import.
+        package = name.partition(".")[0]
+        has_remains = package not in sys.modules \
+            and any(each.startswith(f"{package}.") for each in list(sys.modules))
+        if self._is_unfit or has_remains or threading.active_count() > 1 \
+                or torch and torch.cuda.is_initialized():
+            self._plan["left_out"].append(package)
             _execute(self._plan, self._environment)
 
     def load(self, imports: Dict[str, Any]) -> None:

@@ -27,6 +27,7 @@ LONG = 256  # The items of a longer container are data, and decide nothing about
 _PLAIN = (dict, collections.OrderedDict, list, set)
 _FROZEN = (tuple, types.MethodType, types.BuiltinFunctionType, types.MethodWrapperType, functools.partial)
 FIELD, ITEM, PLACE = "field", "item", "place"
+KEYED = "keyed"  # The step's key is the entry of a tensor.
 
 
 def is_heavy(value: Any) -> bool:
@@ -108,6 +109,7 @@ class Entry:
         how, key = self.step
         if not self.parent or not self.parent.parent:
             return "" if not self.parent else str(key)
+        key = key.name() if how == KEYED else key
         return self.parent.name() + (f".{key}" if how == FIELD else f"[{key!r}]")
 
     def child(self, how: str, key: Any) -> Any:
@@ -139,7 +141,7 @@ class Baseline:
         self._packages = set(sys.modules)
         if has_process:
             ownership.adopt_project()
-        self._queues: Tuple[Deque[Entry], Deque[Entry]] = (collections.deque(), collections.deque())
+        self._queues: List[Deque[Entry]] = [collections.deque() for _ in range(3)]  # light, heavy, keyed
         for name, variables in scopes.items():
             self._add_scope(name, variables)
         for name, module in own_modules(is_fresh=True).items() if has_modules else ():
@@ -163,7 +165,7 @@ class Baseline:
 
     def _walk(self) -> None:
         while any(self._queues):  # An object that a model merely refers to must not count as heavy.
-            entry = (self._queues[0] or self._queues[1]).popleft()
+            entry = next(filter(None, self._queues)).popleft()
             try:
                 self._visit(entry)
             except Exception as error:  # A copy names the object.
@@ -199,7 +201,11 @@ class Baseline:
         entry = self.by_id[id(value)] = Entry(parent, step, value, self.sight.kind(value))
         entry.is_heavy = in_data or bool(parent and parent.is_heavy) or is_heavy(value)
         self.entries.append(entry)
-        self._queues[entry.is_heavy].append(entry)
+        # A table that is filled from a set of tensors has another order in each process. So its keys get
+        # their paths first, and its items are named by those.
+        is_keyed = self.sight.is_complete and issubclass(type(value), dict) \
+            and issubclass(type(next(iter(keys_of(value)), None)), torch.Tensor)
+        self._queues[2 if is_keyed else entry.is_heavy].append(entry)
         return entry
 
     def _note(self, entry: Entry, how: str, keys: Optional[List[Any]], values: Any) -> Contents:
@@ -216,6 +222,8 @@ class Baseline:
             if kind in SCALARS or kind_of(kind) is Kind.VALUE or kind is tuple and is_flat(value):
                 continue
             step = (how, keys[index]) if keys and is_name(keys[index]) else (PLACE, index)
+            if keys and self.sight.is_complete and issubclass(type(keys[index]), torch.Tensor):
+                step = (KEYED, self.find(keys[index])) if self.find(keys[index]) else step
             held[index] = self.find(value) or self._add(entry, step, value, in_data)
         return Contents(keys, ids, held)
 

@@ -15,7 +15,7 @@ import torch
 
 from .._torch import torch_private
 from . import arrays, fields, functions, memory, names, protocol, rules
-from .baseline import Baseline, Contents, Entry
+from .baseline import KEYED, PLACE, Baseline, Contents, Entry
 from .fields import ABSENT, is_a, is_name, items_of, keys_of
 from .names import name_class
 from .rules import Kind, kind_of
@@ -46,8 +46,14 @@ class Maker:
         self._baseline, self._tree, self._blob = baseline, tree, blob
         self._is_complete = baseline.sight.is_complete
         self._entries: List[Optional[Entry]] = []
+        places: Dict[int, Dict[int, int]] = {}  # of the keys of each table, by their ids
         for parent, how, key in tree["paths"]:
             above = None if parent is None else self._entries[parent]
+            if how == KEYED:
+                if parent not in places:
+                    keys = above and above.items and above.items.keys
+                    places[parent] = {id(each): index for index, each in enumerate(keys or ())}
+                how, key = PLACE, places[parent].get(id(self.base(key)))
             self._entries.append(baseline.roots.get(key)
                                  if parent is None else above and above.child(how, key))
         self._made: Dict[int, Any] = {}

@@ -14,7 +14,7 @@ import torch
 
 from .._torch import torch_private
 from . import arrays, fields, functions, memory, names, origins, protocol, rules
-from .baseline import FIELD, ITEM, LONG, PLACE, Baseline, Contents, Entry, is_heavy
+from .baseline import FIELD, ITEM, KEYED, LONG, PLACE, Baseline, Contents, Entry, is_heavy
 from .concurrency import QUEUES, complaint_row
 from .fields import ABSENT, is_a, is_flat, is_name, items_of, keys_of
 from .harmless import Young, harmless_row
@@ -74,7 +74,9 @@ class Nodes:
     def path(self, entry: Entry) -> int:
         number = self._path_numbers.get(id(entry))
         if number is None:
-            self._paths.append([self.path(entry.parent) if entry.parent else None, *entry.step])
+            how, key = entry.step
+            self._paths.append([self.path(entry.parent) if entry.parent else None, how,
+                                self.path(key) if how == KEYED else key])
             number = self._path_numbers[id(entry)] = len(self._paths) - 1
         return number
 

@@ -157,7 +157,8 @@ def suspended() -> Iterator[None]:
 def objects(is_left_out: Container[str] = ()) -> Dict[str, Any]:
     """Returns the tables of global hooks, and the loggers that are set up, unless of such a package."""
     loggers: Dict[str, Any] = {"": logging.root, **logging.root.manager.loggerDict}
-    return {**torch_private.global_hooks(), **{
+    store = getattr(sys.modules.get("pyro.primitives"), "_PYRO_PARAM_STORE", None)  # It has Pyro's weights.
+    return {**torch_private.global_hooks(), **({"pyro": store} if store is not None else {}), **{
         f"logging.getLogger({name!r})": each for name, each in loggers.items()
         if isinstance(each, logging.Logger)
         and (each.level or each.handlers or each.filters or each.disabled or not each.propagate or not name)
