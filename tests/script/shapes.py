@@ -496,6 +496,18 @@ def optimizer_for_each_weight():
     return weights
 
 
+def optimizer_after_the_first_gradients():
+    model, optimizer = network(), None
+    for _ in range(STEPS):
+        for _ in range(2):
+            model(torch.randn(4, 4)).square().mean().backward()
+        optimizer = optimizer or torch.optim.Rprop(model.parameters())
+        optimizer.step()
+        optimizer.zero_grad()
+        tick()
+    return model
+
+
 def broken_off():
     model, optimizer = begin()
     for step in itertools.count(1):

@@ -67,6 +67,13 @@ def test_loads_no_skipped_batch(task, shape):
         assert made.start(30, is_careful=True).result["items"] == expected["items"]
 
 
+def test_optimizer_that_a_restore_makes_shows_its_updates(task):
+    made, expected, first = begun(task, "optimizer_after_the_first_gradients")
+    again = made.start(20)
+    assert (again.difference, again.steps) == (None, first.steps[20:])
+    assert again.result["value"] == expected["value"]
+
+
 def test_last_step_before_a_break_counts(task):
     assert task("broken_off").start().steps == [1, 2, 3, 4, 5]
 

@@ -94,7 +94,7 @@ class Place:
         self._lasting_sites: Set[str] = set()  # The generator of such a loop yields to another loop.
         self._updates = self._counted_updates = 0
         self._alive_s = 0.0
-        self._shows_gradients = False  # Without autograd, or in compiled code, an update stands for one.
+        self.shows_gradients = False  # Without autograd, or in compiled code, an update stands for one.
         self._is_skipping = False
         self.ended: Optional[Loop] = None  # the newest loop that has handed out items
         self.stack = [Loop(self, "", 0, None)]
@@ -121,7 +121,7 @@ class Place:
 
     def count_updates(self) -> int:
         if self.has_update or self.updates_by_hand and self.has_new_gradient:
-            if not self._shows_gradients:
+            if not self.shows_gradients:
                 self._mark_stack()
             self.has_update = self.has_new_gradient = False
             self._updates += 1
@@ -131,7 +131,7 @@ class Place:
         return self.count_updates() > self._counted_updates
 
     def note_gradient(self) -> None:
-        self.has_new_gradient = self._shows_gradients = True
+        self.has_new_gradient = self.shows_gradients = True
         self._mark_stack()
 
     def _mark_stack(self) -> None:

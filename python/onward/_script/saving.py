@@ -65,7 +65,8 @@ class Saver:
         assert baseline
         is_light = not is_outermost or len(self._place.stack[0].exits) >= _MOST_WHOLE_EXITS
         with self._surviving(), undisturbed():
-            left_out = {id(each.state) for each in self._updates.optimizers if baseline.find(each.state)}
+            states = [vars(each).get("state") for each in self._updates.optimizers]
+            left_out = {id(each) for each in states if baseline.find(each)}
             copy = self._state.copy(loop, is_light, left_out)[0]
             return copy if is_light else Copy(copy.tree, list(map(to_host, copy.blobs)))
         return None

@@ -1,6 +1,5 @@
 """Sees the gradients and the updates of a script, and finds loops around them that are not followed."""
 import dis
-import functools
 import importlib
 import inspect
 import weakref
@@ -8,6 +7,7 @@ from typing import Any, Callable, List, Optional, Set
 
 import torch
 
+from .._torch import torch_private
 from . import place, rewriting
 from .place import Place
 from .state import is_of_onward, running_frames
@@ -40,12 +40,13 @@ class Updates:
         self._hook()
 
     def weights(self) -> List[Any]:
-        return [weight for optimizer in self.optimizers for group in optimizer.param_groups
+        return [weight for optimizer in self.optimizers
+                for group in getattr(optimizer, "param_groups", None) or ()
                 for weight in group["params"]]
 
     def _hook(self) -> None:
         """Every way to a gradient ends in the engine of autograd."""
-        plain_init, variable = torch.optim.Optimizer.__init__, torch.autograd.Variable
+        variable = torch.autograd.Variable
         engine_class: Any = type(variable._execution_engine)
 
         def run_backward(engine: Any, *arguments: Any, **options: Any) -> Any:
@@ -53,19 +54,14 @@ class Updates:
                 self._note_gradient(arguments[0] if arguments else options.get("tensors"))
             return engine_class.run_backward(engine, *arguments, **options)
 
-        @functools.wraps(plain_init)
-        def init(optimizer: Any, *arguments: Any, **options: Any) -> None:
-            plain_init(optimizer, *arguments, **options)
-            self.optimizers.add(optimizer)
-
         variable._execution_engine = type("Engine", (engine_class,), {"run_backward": run_backward})()
-        torch.optim.Optimizer.__init__ = init
+        torch_private.watch_optimizers(self.optimizers.add)
         importlib.import_module("torch.optim.optimizer").register_optimizer_step_pre_hook(self._note_update)
 
     def _note_update(self, optimizer: Any, *_: Any) -> None:
         if place.is_on():
             self.before_update()
-            if not self._gradients:  # The script has its gradients from elsewhere.
+            if not self._place.shows_gradients:
                 self._look_for_loops()
             self.optimizers.add(optimizer)
             self._gradients, self._place.updates_by_hand = 0, False

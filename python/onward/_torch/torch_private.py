@@ -199,6 +199,17 @@ def global_hooks() -> Dict[str, Any]:
             if name.startswith("_global_") and isinstance(each, dict)}
 
 
+def watch_optimizers(note: Callable[[Any], None]) -> None:
+    """Calls `note` for each new optimizer, be it constructed, unpickled or restored. It has no fields yet."""
+    plain = torch.optim.Optimizer._patch_step_function
+
+    def patch_step(optimizer: Any) -> None:
+        note(optimizer)
+        plain(optimizer)
+
+    torch.optim.Optimizer._patch_step_function = patch_step
+
+
 def make_bare_optimizer(kind: Any) -> Any:
     """The first optimizer of a class makes that class's step() call hooks."""
     optimizer = object.__new__(kind)
