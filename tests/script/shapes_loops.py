@@ -428,6 +428,10 @@ def steps_without_loop():
     return list(map(lambda x: update(model, optimizer, x), torch.randn(20, 4, 4)))
 
 
+def steps_in_a_thread():
+    return concurrent.futures.ThreadPoolExecutor(1).submit(trained, 0.01, 20).result()
+
+
 def thread_serves():
     def serve():
         total = 0.0

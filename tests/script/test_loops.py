@@ -54,7 +54,8 @@ def test_comprehension_is_learned(task):
 
 @pytest.mark.parametrize("shape, words", [("busy_thread", "the thread heart ("),
                                           ("persistent_stream_broken_off", "processes of a NoisyStream"),
-                                          ("steps_without_loop", "outside of any loop")])
+                                          ("steps_without_loop", "outside of any loop"),
+                                          ("steps_in_a_thread", "of its main thread")])
 def test_is_named(task, shape, words):
     _, _, first = begun(task, f"shapes_loops.{shape}")
     assert [words in each for each in first.warnings] == [True]

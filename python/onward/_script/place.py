@@ -231,6 +231,8 @@ class Place:
     def leave(self, loop: Loop, error: Any) -> None:
         if self.stack[-1] is not loop:
             return
+        if self.end_head and loop.has_inner_steps:
+            self.end_head()
         try:
             if error is None and is_on() and (loop.first_step_turn is not None or loop.goal):
                 self._end_training(loop, self.stack[-2])

@@ -52,6 +52,8 @@ class Updates:
         def run_backward(engine: Any, *arguments: Any, **options: Any) -> Any:
             if place.is_on():
                 self._note_gradient(arguments[0] if arguments else options.get("tensors"))
+            elif not place.is_compiling() and not self._place.shows_gradients:
+                self._note_hidden_update()
             return engine_class.run_backward(engine, *arguments, **options)
 
         variable._execution_engine = type("Engine", (engine_class,), {"run_backward": run_backward})()
@@ -90,16 +92,20 @@ class Updates:
             frame = frame.f_back
         return frame.f_code.co_name == "<lambda>" and is_of_onward(frame.f_back)
 
+    def _note_hidden_update(self) -> None:
+        self._updates_outside_loops += 1
+        if self._updates_outside_loops == _MOST_OUTSIDE_LOOPS:
+            self._start.name_unsaved(
+                "the script trains outside of any loop of its main thread, as in list(map(...)), so onward "
+                "saves none of those steps. A `for` loop in the main thread avoids that")
+
     def _look_for_loops(self) -> None:
         """A loop that is still running at the gradient after an update has to be a followed one."""
         site = self._place.stack[-1].site
         has_updated, self._updates_seen = self._place.count_updates() > self._updates_seen, \
             self._place.count_updates()
-        self._updates_outside_loops += not site and has_updated
-        if self._updates_outside_loops == _MOST_OUTSIDE_LOOPS:
-            self._start.name_unsaved(
-                "the script trains outside of any loop, as in list(map(...)) or by recursion, so onward "
-                "saves none of those steps. A `for` loop around the step avoids that")
+        if has_updated and not site:
+            self._note_hidden_update()
         if self._unfollowed is None:
             if site not in self._seen_sites:
                 if not self._seen_sites:

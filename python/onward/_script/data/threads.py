@@ -13,6 +13,7 @@ import time
 import weakref
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
+from ..._ranks.imports import after_import
 from ..._variables.ownership import is_own_file
 from .. import place
 
@@ -55,18 +56,14 @@ class Threads:
         self._busy_since_s: Any = weakref.WeakKeyDictionary()  # of the threads and futures
         self._produced: Any = weakref.WeakSet()  # queues
         self._served: Any = weakref.WeakSet()  # the queues that the loop fills, and their servants
+        self._is_training = False
         self._hook(pull)
+        self._hook_executor(concurrent.futures.ThreadPoolExecutor)
+        after_import("concurrent.futures.process", lambda each: self._hook_executor(each.ProcessPoolExecutor))
 
     def _hook(self, pull: Callable[[Any, Callable[[], Any]], Any]) -> None:
-        future: Any = concurrent.futures.Future
         kind: Any = queue.Queue
-        plain_init, plain_put, plain_get = future.__init__, kind.put, kind.get
-
-        @functools.wraps(plain_init)
-        def init(made: Any) -> None:
-            plain_init(made)
-            if place.is_on():
-                self._futures.add(made)
+        plain_put, plain_get = kind.put, kind.get
 
         @functools.wraps(plain_put)
         def put(line: Any, *arguments: Any, **options: Any) -> Any:
@@ -85,7 +82,20 @@ class Threads:
             item = plain_get(line, *arguments, **options)
             return pull(line, lambda: item) if line in self._produced else item
 
-        future.__init__, kind.put, kind.get = init, put, get
+        kind.put, kind.get = put, get
+
+    def _hook_executor(self, kind: Any) -> None:
+        plain = kind.submit
+
+        @functools.wraps(plain)
+        def submit(executor: Any, work: Any, /, *arguments: Any, **options: Any) -> Any:
+            future = plain(executor, work, *arguments, **options)
+            # A library may run a service in this way for as long as the script runs.
+            if place.is_on() and (self._is_training or is_own_file(sys._getframe(1).f_code.co_filename)):
+                self._futures.add(future)
+            return future
+
+        kind.submit = submit
 
     def _is_producer(self) -> bool:
         """The results of a servant or a pool answer the loop, and would not come again by themselves."""
@@ -93,6 +103,7 @@ class Threads:
             all(each.f_code.co_filename != _POOL_FILE for each in _frames(sys._getframe()))
 
     def end_setup(self) -> None:
+        self._is_training = True
         self._of_setup.update([*threading.enumerate(), *self._futures])
 
     def _list_threads(self) -> List[Tuple[Any, List[Any]]]:
