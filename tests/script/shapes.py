@@ -466,6 +466,7 @@ def curriculum():
 def timed():
     """Lightning's Throughput refuses a time that goes back."""
     model, optimizer = begin()
+    time.sleep(float(os.environ.get("SETUP_S", 0)))
     clocks = time.perf_counter, time.monotonic
     begun, passed = [clock() for clock in clocks], [[0, 0]]
     for _ in range(STEPS):

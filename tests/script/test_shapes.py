@@ -74,6 +74,11 @@ def test_optimizer_that_a_restore_makes_shows_its_updates(task):
     assert again.result["value"] == expected["value"]
 
 
+def test_time_goes_on_after_a_slower_setup(task):
+    made, expected, _ = begun(task, "timed")
+    assert made.start(20, SETUP_S="0.3").result["value"] == expected["value"]
+
+
 def test_last_step_before_a_break_counts(task):
     assert task("broken_off").start().steps == [1, 2, 3, 4, 5]
 

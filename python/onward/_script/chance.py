@@ -21,6 +21,7 @@ from .._variables.ownership import is_own_file
 from . import clocks, place
 
 _MOST_CALLS, _MOST_LINES = 16, 1000
+_CLOCKS = [name + unit for name in clocks.NAMES for unit in ("", "_ns")]
 
 
 def _same(value: Any) -> Any:
@@ -37,7 +38,7 @@ class Row(NamedTuple):
 
 
 _TABLE = (
-    Row("time", "time"), Row("time", "time_ns"), Row("time", "ctime"), Row("time", "asctime"),
+    *(Row("time", name) for name in _CLOCKS), Row("time", "ctime"), Row("time", "asctime"),
     Row("time", "strftime", True, 1),
     Row("time", "localtime", True, 1, list, lambda parts: time.struct_time(parts)),
     Row("time", "gmtime", False, 0, list, lambda parts: time.struct_time(parts)),
@@ -75,7 +76,7 @@ class Chance:
         self._counts: Dict[str, int] = {}
         self._undo: List[Tuple[Any, str, Any]] = []
         if record:
-            clocks.install(record["began"])
+            clocks.install(record["began"], record.get("trainers"))
         seed = self.record["seed"]
         random.seed(seed)
         after_import("numpy.random", lambda module: module.seed(seed))
@@ -88,7 +89,8 @@ class Chance:
     def repeat(self, name: str, value: Any, for_libraries: bool = True) -> Any:
         """Returns what the first start got in the place of `value`. The caller's caller is the line."""
         frame = sys._getframe(2)
-        if not self.is_on or not (for_libraries or is_own_file(frame.f_code.co_filename)):
+        if not self.is_on or not (for_libraries or is_own_file(frame.f_code.co_filename)
+                                  or name in _CLOCKS and clocks.package_of(frame) in clocks.trainers):
             return value
         key, results = (
             f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno}:{name}",
@@ -96,10 +98,16 @@ class Chance:
         )
         count = self._counts[key] = self._counts.get(key, -1) + 1
         if count < len(results.get(key, ())):
+            if name in _CLOCKS:
+                clocks.go_on_from_one(name, results[key][count])
             return results[key][count]
         if count < _MOST_CALLS and (key in results or len(results) < _MOST_LINES):
             results.setdefault(key, []).append(value)
         return value
+
+    def note_trainers(self, frames: List[Any]) -> None:
+        """`frames` are running at the end of a step."""
+        self.record["trainers"] = sorted({*self.record.get("trainers", ()), *map(clocks.package_of, frames)})
 
     def _replace(self, names: Dict[str, Any], name: str, new: Any) -> None:
         if self.is_on and name in names:

@@ -7,7 +7,7 @@ reading from another host.
 import importlib
 import sys
 import time
-from typing import Any, Dict, List
+from typing import Any, Dict, List, Optional
 
 from .._variables.ownership import is_own_file
 from . import place, rewriting
@@ -15,6 +15,7 @@ from . import place, rewriting
 NAMES = ("time", "monotonic", "perf_counter")
 _PLAIN = {name: getattr(time, name) for name in NAMES}
 _offsets_s = dict.fromkeys(NAMES, 0.0)
+trainers = rewriting.trainer_packages  # A restored start knows the packages that are really around a step.
 was_read = False  # by the script's own code or its trainer; written.py resets this
 
 
@@ -30,15 +31,21 @@ def go_on_from(readings: List[float]) -> None:
     _offsets_s.update({name: reading - _PLAIN[name]() for name, reading in zip(NAMES, readings)})
 
 
-def _package(frame: Any) -> str:
+def go_on_from_one(function: str, reading: float) -> None:
+    """A repeated setup has been given this result of that function of the module time."""
+    name = function.removesuffix("_ns")
+    _offsets_s[name] = (reading if name == function else reading / 1e9) - _PLAIN[name]()
+
+
+def package_of(frame: Any) -> str:
     return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
 def offset_s(name: str, caller: Any) -> float:
     """Returns what to add to a clock for the code in the frame `caller`."""
     global was_read
-    package = _package(caller)
-    if is_own_file(caller.f_code.co_filename) or name == "time" and package in rewriting.trainer_packages:
+    package = package_of(caller)
+    if is_own_file(caller.f_code.co_filename) or name == "time" and package in trainers:
         was_read = True
         return _offsets_s[name]
     if name == "time":
@@ -65,8 +72,10 @@ class Clock:
         return import_name, ("time", self.__name__)
 
 
-def install(began: Dict[str, float]) -> None:
+def install(began: Dict[str, float], packages: Optional[List[str]]) -> None:
     """The setup sees the time of the first start's setup."""
+    global trainers
+    trainers = trainers if packages is None else set(packages)
     go_on_from([began[name] for name in NAMES])
     for name in NAMES:
         for each in (name, f"{name}_ns"):

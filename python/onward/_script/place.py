@@ -249,8 +249,8 @@ class Place:
         while self.stack[first - 1].frame in frames:
             first -= 1
         loops = self.stack[first:]
-        if loops and (loops[0].first_step_turn is not None
-                      or self.count_updates() > loops[0].updates_outside):
+        if loops and (self.count_updates() > loops[0].updates_outside
+                      or loops[0].first_step_turn is not None):
             self.suspended[loops[0]] = self._updates
             self._lasting_sites.update(loop.site for loop in loops if is_lasting)
         del self.stack[first:]

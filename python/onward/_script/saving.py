@@ -110,6 +110,7 @@ class Saver:
                 begin_ns -= time.monotonic_ns()
                 model.write_frozen(capture, tensors, self._start.run, self._start.rank, self._start.ranks)
                 begin_ns, self._has_frozen = begin_ns + time.monotonic_ns(), True
+            self._start.chance.note_trainers(list(capture.frames.values()))
             blobs = list(copy.blobs)
             manifest = {"format": FORMAT, "state": copy.tree, "place": _pack(self._place.describe(), blobs),
                         "chance": self._start.chance.record, "learned": sorted(rewriting.learned),
