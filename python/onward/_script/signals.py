@@ -15,6 +15,10 @@ from .._runtime.signals import WARNINGS, shielding
 _DELAY_S, _DELAY_STEPS = 10, 16
 
 
+def _drop(_number: int, _frame: Any) -> None:
+    """A rank begins with the warnings ignored. Its children would inherit that, and outlive terminate()."""
+
+
 class Signals:
     def __init__(self) -> None:
         self._handlers: Dict[int, Any] = {}  # the script's own, while the signals are put off
@@ -22,7 +26,13 @@ class Signals:
         self._due_s, self._steps = 0.0, 0
         self._set = signal.signal
         setattr(BaseProcess, "start", shielding(BaseProcess.start))
-        os.register_at_fork(after_in_child=self.end)
+        self._replace(signal.SIG_IGN, _drop)
+        os.register_at_fork(after_in_child=lambda: self.end(signal.SIG_DFL))
+
+    def _replace(self, old: Any, new: Any) -> None:
+        for number in WARNINGS:
+            if signal.getsignal(number) is old:
+                self._set(number, new)
 
     def begin(self) -> None:
         """Call this once there is a state to save."""
@@ -39,7 +49,7 @@ class Signals:
         return before
 
     def _put_off(self, number: int, _frame: Any) -> None:
-        if self._number is None and self._handlers.get(number, signal.SIG_IGN) != signal.SIG_IGN:
+        if self._number is None and self._handlers.get(number, _drop) not in (signal.SIG_IGN, _drop):
             self._number, self._due_s, self._steps = number, time.monotonic() + _DELAY_S, 0
 
     def end_step(self) -> None:
@@ -54,8 +64,9 @@ class Signals:
             self._set(number, signal.SIG_DFL)
             signal.raise_signal(number)
 
-    def end(self) -> None:
+    def end(self, for_dropped: Any = signal.SIG_IGN) -> None:
         handlers, self._handlers = self._handlers, {}
         vars(signal)["signal"] = self._set
         for number, handler in handlers.items():
             self._set(number, signal.SIG_DFL if handler is None else handler)
+        self._replace(_drop, for_dropped)
