@@ -262,6 +262,17 @@ def lasting_workers():
     return over_epochs(Lasting(data, 4, sampler=DistributedSampler(data, 1, 0), num_workers=2))
 
 
+def lasting_workers_by_next():
+    """Each epoch's generator ends, and the loader's iterator behind it goes on."""
+    loader = Lasting(Augmented(36), 4, num_workers=1)
+    model, optimizer = begin()
+    for _ in range(4):
+        batches = iter(loader)
+        while (x := next(batches, None)) is not None:
+            update(model, optimizer, x)
+    return model
+
+
 def lasting_workers_reset():
     data = Augmented(24)
     loader = Lasting(data, 4, sampler=DistributedSampler(data, 1, 0), num_workers=1)

@@ -11,7 +11,7 @@ SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_fo
     lasting_iterator lasting_workers lasting_workers_reset labels_from_the_model generator_in_field
     large_labels_from_the_epoch_before teacher_from_the_first_phase thread_prefetches thread_for_each_epoch
     thread_serves saves_in_the_background persistent_stream thread_drains_generator executor_prefetches
-    steps_by_map""".split()
+    steps_by_map lasting_workers_by_next""".split()
 
 
 @pytest.mark.parametrize("shape", SHAPES)

@@ -361,7 +361,7 @@ class Iterators:
     def _resume_workers(self, record: Record, saved: Dict[str, Any]) -> None:
         for (iterator, team), described in zip(_list_teams(record), saved.get("teams", ())):
             if team and described and (self.loaders.stand_ins is not None or iterator._persistent_workers):
-                team.resume(iterator, described, saved["has_ended"])
+                team.resume(iterator, described, saved["has_ended"] and record.get() is iterator)
         self.loaders.release_workers()
 
     def skip(self, loop: Any, saved: Optional[Dict[str, Any]], turn: int) -> None:

@@ -298,7 +298,7 @@ class Team:
                 iterator._tasks_outstanding += 1
             elif number not in self._unsent:
                 self._stale[number] += 1
-        self._unsent = set(waiting)
+        self._unsent.update(waiting)
         self.release()
 
 
