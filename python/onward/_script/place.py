@@ -54,6 +54,7 @@ class Loop:
     first_step_turn: Optional[int] = None
     has_gradient = has_inner_steps = is_doubted = False
     turn = -1
+    steps_before = 0
     top_s = 0.0
 
     def __init__(self, place: "Place", site: str, entry: int, frame: Any) -> None:
@@ -80,6 +81,7 @@ class Place:
     def __init__(self, show_life: Callable[[], None], saved: Optional[Dict[str, Any]]) -> None:
         self.counted: Callable[[Any], Any] = lambda function: function
         self._follow: Callable[[Loop, Any], None] = lambda loop, items: setattr(loop, "iterator", iter(items))
+        self._count_steps: Callable[[], int] = int
         self.is_lost = False  # The training has a loop that is not followed.
         self.has_update = False  # Compiled code can set a flag, but would be compiled anew for a counter.
         self.updates_by_hand = False  # No optimizer shows the updates, so each gradient counts as one.
@@ -106,6 +108,7 @@ class Place:
         """No loop can train before PyTorch is imported, which these parts need."""
         self._steps, self._saver, self._restorer, self._iterators = steps, saver, restorer, iterators
         self._follow, self.counted = iterators.follow, iterators.counted
+        self._count_steps = lambda: iterators.step
 
     @property
     def is_on_the_way(self) -> bool:
@@ -156,6 +159,7 @@ class Place:
         entries = self.stack[-1].entries
         entries[site] = entries.get(site, -1) + 1
         loop = Loop(self, site, entries[site], sys._getframe(1))
+        loop.steps_before = self._count_steps()
         self.stack.append(loop)
         if self.way:
             self.way.aim(self.stack)

@@ -275,8 +275,13 @@ class Iterators:
         """Outside of a running loop, a wrapper such as zip is copied by its protocol, and an object by its
         fields."""
         iterator = record.get()
-        return any(loop.iterator is iterator for loop in loops if iterator is not None) or \
-            type(iterator) not in TRANSPARENT and kind_of(type(iterator)) in (Kind.ITERATOR, Kind.CALLS)
+        if any(loop.iterator is iterator for loop in loops if iterator is not None):
+            return True
+        if type(iterator) is GeneratorType and record.origin is None and record.outer is None \
+                and not (record.trains or record.has_ended or loops[-1].has_inner_steps) \
+                and record.step > loops[-1].steps_before:
+            return False  # A new start skips the step that has made it, and has no call to make it by.
+        return type(iterator) not in TRANSPARENT and kind_of(type(iterator)) in (Kind.ITERATOR, Kind.CALLS)
 
     def describe(self, loops: List[Any], iterator: Any) -> Optional[Dict[str, Any]]:
         """`loops` are the running ones."""
