@@ -62,7 +62,7 @@ class Member:
         self.say(WARNING, text, 1)
 
     def tell_failure(self) -> None:
-        """Call this while the exception that ends the script is handled. Its text may differ each time."""
+        """Call this while the exception that ends the script is handled. The message may vary."""
         _, error, trace = sys.exc_info()
         where = [f" in {each.filename}:{each.lineno}" for each in traceback.extract_tb(trace)[-1:]]
         self.say(FAILS, f"the script raises {type(error).__name__}{''.join(where)}", self.stage)

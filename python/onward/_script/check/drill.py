@@ -29,7 +29,7 @@ class Drill:
         self._survey = Survey(collector)
         self._is_surveying = role == "plain" and start.rank == 0
         self._plan: Dict[str, Any] = self._read_plan() or {"last": int(steps)}
-        # What this start still has to suffer: "kill", "stop", or nothing.
+        # The fault that this start still gets: "kill", "stop", or nothing.
         self._next = next((each for each in ("kill", "stop") if not os.path.exists(self._mark(each, "done"))),
                           None) if role == "restored" else None
         self._kill_step: Optional[int] = None

@@ -44,7 +44,7 @@ class Survey:
 
     def end_step(self, step: int) -> None:
         passes, self._passes, self._step = self._passes, 0, step
-        if step == 1:  # Its passes include those of the setup.
+        if step == 1:  # The passes of step 1 include those of the setup.
             self._begin_s = time.monotonic()
             return
         if self._usual_passes is not None and passes != self._usual_passes and self._evaluated is None:

@@ -1,6 +1,6 @@
 """Keeps the fingerprints of a rank's steps in the run directory, which outlives the host.
 
-A *history* is a series of steps that follow from each other. Its number is that of the start which began it.
+A *history* is a series of steps that follow from each other. The start that began it gives it its number.
 A restore goes on with the history of its copy for as long as the repeated steps have the same bits. Records
 of another history are not compared: the restored state never led to them.
 """
