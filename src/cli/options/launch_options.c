@@ -214,6 +214,8 @@ static const struct option_row rows[] = {
     {"requeue", NULL, GROUP_JOB,
      "put the job back into the queue when it was stopped or has too few hosts",
      FIELD(TYPE_FLAG, requeue), .span = SPAN_START},
+    {"no-requeue", NULL, GROUP_JOB, "end with exit status 75 instead, and let the job script go on",
+     FIELD(TYPE_FLAG, no_requeue), .span = SPAN_COMMAND},
     {"give-back", NULL, GROUP_JOB,
      "start again without hosts that Slurm drains, and give them back",
      FIELD(TYPE_FLAG, supervise.job.give_back), .span = SPAN_START},
@@ -574,6 +576,8 @@ static void check_together(const struct launch_options *options)
     if (options->workers && options->min_workers > options->workers)
         options_refuse("--min %u: expected at most -n, which is %u", options->min_workers,
                        options->workers);
+    if (options->requeue && options->no_requeue)
+        options_refuse("--requeue with --no-requeue: expected one of them");
     if (options->quiet && options->json)
         options_refuse("--quiet with --json: expected one of them");
 }

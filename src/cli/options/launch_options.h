@@ -59,7 +59,10 @@ struct launch_options {
     struct supervise_settings supervise; /* The start fills in what no option sets. */
     struct launch_inputs inputs;
     struct launch_hooks hooks;
-    bool requeue, detaches, by_cpus, quiet, json;
+    bool requeue, no_requeue, detaches, by_cpus, quiet, json;
+    /* A verb sets this to get --requeue in each batch job, unless --no-requeue is given. The verbs
+     * of earlier releases do not: their job scripts may read the exit status 75. */
+    bool requeues_by_default;
     bool only_failed; /* resume: commands of a farm that failed run again */
 };
 

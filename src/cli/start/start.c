@@ -516,6 +516,7 @@ int start_task(const struct launch_options *options, struct task_record *record,
         !growing_job_leads(options, record, &exit_code))
         return exit_code;
     launch_options_fill(&here);
+    here.requeue |= options->requeues_by_default && !options->no_requeue && batch_now();
     successor_begin(&paths.succession);
     python_prepare(record->arguments, record->argument_count);
     bool found = find_place(&here, &placed, &paths, &error) == ONWARD_OK;

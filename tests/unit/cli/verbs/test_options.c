@@ -177,6 +177,7 @@ static const struct sample {
                {"hang", "0", "8", SPAN_TASK},
                {"start-limit", "7", "600", SPAN_TASK},
                {"requeue", NULL, NULL, SPAN_START},
+               {"no-requeue", NULL, NULL, SPAN_COMMAND},
                {"give-back", NULL, NULL, SPAN_START},
                {"by-cpus", NULL, NULL, SPAN_COMMAND},
                {"recovery", "restart", "in-place", SPAN_TASK},
