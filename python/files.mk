@@ -72,6 +72,7 @@ python_files = \
 	python/onward/_script/files/sqlite_log.py \
 	python/onward/_script/files/temporary.py \
 	python/onward/_script/heads.py \
+	python/onward/_script/job_step.py \
 	python/onward/_script/launchers.py \
 	python/onward/_script/member.py \
 	python/onward/_script/model.py \

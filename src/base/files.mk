@@ -20,6 +20,7 @@ libbase_la_SOURCES = \
 	src/base/heart.h \
 	src/base/inject.c \
 	src/base/inject.h \
+	src/base/job_step.h \
 	src/base/keeper_call.c \
 	src/base/keeper_call.h \
 	src/base/match.h \

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -122,6 +123,18 @@ int onward_files_begin_script(const char *run_directory, int rank, int ranks, in
     return code;
 }
 
+int onward_files_label_candidate(const char *label)
+{
+    size_t length = strlen(label),
+           skipped = length < sizeof files.candidate ? 0 : length - sizeof files.candidate + 1;
+    if (files.progress || strpbrk(label, "./"))
+        return error_set(&files.error, ONWARD_ERR_ARGUMENT,
+                         "onward_files_label_candidate: expected a label without dots and slashes, "
+                         "before onward_files_begin");
+    strcpy(files.candidate, label + skipped);
+    return ONWARD_OK;
+}
+
 /* Takes the lock, which the caller releases. */
 static int enter(const char *function)
 {
@@ -129,6 +142,18 @@ static int enter(const char *function)
     return files.progress ? ONWARD_OK
                           : error_set(&files.error, ONWARD_ERR_ORDER,
                                       "%s: expected onward_files_begin first", function);
+}
+
+int onward_files_become_rank(int rank, int ranks)
+{
+    int code = enter("onward_files_become_rank");
+    if (code == ONWARD_OK) {
+        files.progress->rank.rank = files.rank = rank;
+        files.progress->rank.ranks = files.ranks = ranks;
+        *files.progress->rank.candidate = *files.candidate = '\0';
+    }
+    files_unlock();
+    return code;
 }
 
 int onward_files_has_prepared(void)

@@ -32,6 +32,12 @@ ONWARD_FILES_API int onward_files_begin_script(const char *run_directory, int ra
                                                int64_t start, const void *record, size_t size,
                                                unsigned options);
 
+/* A candidate is a script that may turn out to be a rank. It calls the first function before it
+ * begins, without a record. Its journals are then RUN/files/START/candidate.LABEL.*, and count only
+ * if the caller renames them after the second function. Errors: ARGUMENT, ORDER. */
+ONWARD_FILES_API int onward_files_label_candidate(const char *label);
+ONWARD_FILES_API int onward_files_become_rank(int rank, int ranks);
+
 /* Returns 1 if this start's setup may find files that the first one has prepared, or else 0. */
 ONWARD_FILES_API int onward_files_has_prepared(void);
 

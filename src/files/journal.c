@@ -196,7 +196,14 @@ static bool open_journal(struct journal *one)
     char path[PATH_MAX];
     struct stat status;
     bool waits = files.is_run_on_network && one == &journal && !files.is_executed;
-    if (!path_format(path, "%s/journal.%d.%ld.%lld", files.own, files.rank, (long)files.pid,
+    /* A child may have begun before its parent became a rank. */
+    const struct files_process *owner = files.progress ? &files.progress->rank : &files;
+    char name[sizeof files.candidate + 16];
+    if (*owner->candidate)
+        snprintf(name, sizeof name, "candidate.%s", owner->candidate);
+    else
+        snprintf(name, sizeof name, "journal.%d", owner->rank);
+    if (!path_format(path, "%s/%s.%ld.%lld", files.own, name, (long)files.pid,
                      (long long)newest.time_ns) ||
         !path_make_parents(path))
         return false;

@@ -48,9 +48,11 @@ int64_t kept_since(const char *path, const struct stat *status)
 
 bool kept_name(char *blob, int64_t since_s)
 {
-    return path_format(blob, "%s/files/kept/%lld_%lld_%lld.%d.%ld.%lu", files.run,
+    char rank[16];
+    snprintf(rank, sizeof rank, "%d", files.rank);
+    return path_format(blob, "%s/files/kept/%lld_%lld_%lld.%s.%ld.%lu", files.run,
                        (long long)since_s, (long long)files.step, (long long)files.start,
-                       files.rank, (long)files.pid, ++kept.serial) &&
+                       *files.candidate ? files.candidate : rank, (long)files.pid, ++kept.serial) &&
            path_make_parents(blob);
 }
 

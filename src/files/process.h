@@ -27,6 +27,7 @@ struct files_process {
     int64_t start;
     int64_t task_begin_s; /* files from before this time are the user's originals */
     int rank, ranks;
+    char candidate[160]; /* see onward_files_label_candidate; "" in a rank */
     pid_t pid;
     char host[HOST_NAME_MAX + 1];
     char run[PATH_MAX];

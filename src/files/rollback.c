@@ -50,6 +50,16 @@ static int in_order(const void *left, const void *right)
     return (a->head.time_ns > b->head.time_ns) - (a->head.time_ns < b->head.time_ns);
 }
 
+/* A candidate has written its entries before it knew its rank. */
+static int read_journal(struct entries *history, const char *path, int rank)
+{
+    size_t first = history->count;
+    int code = entries_read(history, path);
+    for (size_t i = first; i < history->count; i++)
+        history->at[i].head.rank = rank;
+    return code;
+}
+
 static int read_start(const char *start, struct entries *history)
 {
     char path[PATH_MAX];
@@ -61,7 +71,7 @@ static int read_start(const char *start, struct entries *history)
         if (!path_format(path, "%s/%s", start, entry->d_name))
             continue;
         if (!strncmp(entry->d_name, "journal.", strlen("journal.")))
-            code = entries_read(history, path);
+            code = read_journal(history, path, atoi(entry->d_name + strlen("journal.")));
         else if (strcmp(entry->d_name, "cut") != 0 && *entry->d_name != '.')
             path_remove_tree(path); /* Only that start had a use for it. */
     }
@@ -342,7 +352,7 @@ int rollback_run(const void *record, size_t size, struct entries *view)
     if (code != ONWARD_OK || (count == 0 && !record))
         return code;
     if (!record && files.is_script && !(files.options & ONWARD_FILES_GO_BACK)) {
-        if (files.rank == 0)
+        if (files.rank == 0 || *files.candidate)
             journal_add(ENTRY_BASE, files.run, "", 0);
         return ONWARD_OK;
     }

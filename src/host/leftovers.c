@@ -5,13 +5,17 @@
 #include "host/leftovers.h"
 
 #include <dirent.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/job_step.h"
+#include "base/match.h"
 #include "base/process/descendants.h"
 
 enum { ENVIRONMENT_BYTES = 1 << 20, MAX_LEFTOVERS = 65536, MAX_ANCESTORS = 256 };
@@ -41,11 +45,24 @@ static bool is_of_earlier_keeper(const char *mark, const char *own)
     return strcmp(mark, own) != 0 && !strncmp(mark, own, strcspn(own, "/") + 1);
 }
 
+static bool is_of_job_step(const struct leftover_choice *choice, const char *pairs, size_t size)
+{
+    char folder[PATH_MAX];
+    const char *value = value_of(pairs, size, JOB_STEP_VARIABLE);
+    int length =
+        snprintf(folder, sizeof folder, "%s/%s/" JOB_STEP_FOLDER "/", choice->base, choice->task);
+    int64_t number = value && begins_with(value, folder) ? strtoll(value + length, NULL, 10) : 0;
+    return number >= choice->job_steps.first && number <= choice->job_steps.last &&
+           (!choice->job_steps.variable || value_of(pairs, size, choice->job_steps.variable));
+}
+
 static bool is_meant(const struct leftover_choice *choice, pid_t pid, char *pairs)
 {
     if (choice->pid && choice->pid != pid)
         return false;
     size_t size = process_read_file(pid, "environ", pairs, ENVIRONMENT_BYTES);
+    if (choice->job_steps.last > 0)
+        return is_of_job_step(choice, pairs, size);
     const char *task = value_of(pairs, size, "ONWARD_TASK");
     const char *base = value_of(pairs, size, "ONWARD_DIR");
     const char *incarnation = value_of(pairs, size, "ONWARD_INCARNATION");
@@ -117,6 +134,9 @@ int leftovers_kill(const struct leftover_choice *choice, double limit_s)
     for (double deadline_s = clock_now_s() + limit_s;; sleep_s(0.005)) {
         pid_t *list;
         int count = find(choice, &list);
+        /* A shell that sees its command die would run the next one. */
+        for (int i = 0; choice->job_steps.last > 0 && i < count; i++)
+            kill(list[i], SIGSTOP);
         if (count > 0 && !choice->pid)
             kill_below(list, count);
         for (int i = 0; i < count; i++)
@@ -135,6 +155,37 @@ void leftovers_signal_ranks(const struct leftover_choice *choice, int number)
         if (process_is_called(list[i], "onward-rank"))
             sigqueue(list[i], number, (union sigval){0});
     free(list);
+}
+
+void leftovers_signal(const struct leftover_choice *choice, int number)
+{
+    pid_t *list;
+    int count = find(choice, &list);
+    for (int i = 0; i < count; i++)
+        kill(list[i], number);
+    free(list);
+}
+
+uint32_t leftovers_count_tasks(const struct leftover_choice *choice, const char *rank_variable,
+                               uint32_t *task_count)
+{
+    pid_t *list;
+    int count = find(choice, &list), found = 0;
+    char *pairs = malloc(ENVIRONMENT_BYTES);
+    *task_count = 0;
+    for (int i = 0; pairs && i < count; i++) { /* The values take the place of the processes. */
+        size_t size = process_read_file(list[i], "environ", pairs, ENVIRONMENT_BYTES);
+        const char *rank = value_of(pairs, size, rank_variable);
+        const char *tasks = value_of(pairs, size, choice->job_steps.variable);
+        if (!rank || !tasks)
+            continue;
+        *task_count = (uint32_t)strtoul(tasks, NULL, 10);
+        if (!is_among(atoi(rank), list, found))
+            list[found++] = atoi(rank);
+    }
+    free(pairs);
+    free(list);
+    return (uint32_t)found;
 }
 
 bool leftovers_have_daemon(const struct leftover_choice *choice)

@@ -18,6 +18,12 @@ struct leftover_choice {
     /* The caller's own mark, or NULL. Of the marked processes, only those of an earlier keeper of
      * the same host match: one machine may be listed under several names. */
     const char *mark;
+    /* If `last` is not 0, the filter instead matches the task's job steps of these numbers
+     * (base/job_step.h). Unless `variable` is NULL, a process must have that one too. */
+    struct {
+        int64_t first, last;
+        const char *variable;
+    } job_steps;
 };
 
 /* Kills the matching processes until none is left or limit_s is over. Their descendants die too,
@@ -26,6 +32,13 @@ int leftovers_kill(const struct leftover_choice *choice, double limit_s);
 
 /* Sends a signal to the program of each rank that matches, through its onward-rank. */
 void leftovers_signal_ranks(const struct leftover_choice *choice, int number);
+
+void leftovers_signal(const struct leftover_choice *choice, int number);
+
+/* Returns how many values `rank_variable` has among the matching processes. *task_count receives
+ * the value of the choice's variable, or 0. */
+uint32_t leftovers_count_tasks(const struct leftover_choice *choice, const char *rank_variable,
+                               uint32_t *task_count);
 
 /* Returns whether a daemon of mpirun matches, and is not stopped. */
 bool leftovers_have_daemon(const struct leftover_choice *choice);

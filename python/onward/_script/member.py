@@ -14,7 +14,7 @@ from .._runtime.wire import HEAD
 
 _VERSION = 1
 WELCOME, GO, SAVE, WITNESS = 1, 2, 3, 4
-ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED = range(16, 26)
+ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED, ENDS = range(16, 27)
 IN_NEW_STEP, IN_REPEATED_SETUP, IN_RESTORE = range(3)  # where a script fails
 _TEXT_BYTES = 960
 
@@ -26,50 +26,74 @@ _WELCOME_S, _HOLD_S = 3600.0, 3600.0
 class Member:
     """Without its member, as when a script that never trained is stopped, all calls do nothing."""
 
-    def __init__(self, address: str) -> None:
+    def __init__(self) -> None:
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-        self._socket.connect("\0" + address)
+        self._socket.close()
+        self._poll = select.poll()
+        self.facts: Dict[str, Any] = {}
+        self.restored_step, self.snapshot_descriptor, self.stage = 0, -1, IN_NEW_STEP
+        self._unanswered: Optional[int] = None
+        self._is_writing = False  # The member is busy with a copy that takes longer than a step.
+
+    def connect(self, address: str) -> None:
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as new:
+            new.connect("\0" + address)
+            self._socket = socket.socket(fileno=new.detach())
         self._socket.settimeout(_WELCOME_S)
         data, descriptors, _, _ = socket.recv_fds(self._socket, 4096, 1)
+        if not data:
+            self.lose()
         kind, version, self.restored_step, _, _ = HEAD.unpack_from(data) if data else (0, 0, 0, 0, 0)
         if (kind, version) != (WELCOME, _VERSION):
             raise SystemExit(f"onward: {os.path.dirname(__file__)} is not of the release of onward-torchrun")
         self._socket.settimeout(None)
-        self._poll = select.poll()
         self._poll.register(self._socket, select.POLLIN)
-        self.facts: Dict[str, Any] = json.loads(data[HEAD.size:])
+        self.facts.update(json.loads(data[HEAD.size:]))
         self.snapshot_descriptor = descriptors[0]
         os.set_inheritable(descriptors[0], False)
         self.stage = IN_REPEATED_SETUP if self.restored_step else IN_NEW_STEP
-        self._unanswered: Optional[int] = None
-        self._is_writing = False  # The member is busy with a copy that takes longer than a step.
+
+    @property
+    def is_connected(self) -> bool:
+        return self._socket.fileno() >= 0
+
+    def join(self) -> bool:
+        """Call this once the script is known to train. Returns whether it has a member."""
+        return self.is_connected
 
     def close(self) -> None:
         self._socket.close()
+
+    def lose(self) -> None:
+        """The member has closed the socket."""
+        self.close()
+
+    def end(self, exit_status: int) -> None:
+        """The script has ended. Its runner tells the member."""
 
     def send(self, kind: int, a: int = 0, b: int = 0, code: int = 0, data: bytes = b"") -> None:
         try:
             self._socket.send(HEAD.pack(kind, code, a, b, 0) + data, socket.MSG_NOSIGNAL)
         except OSError:
-            self.close()
+            self.lose()
 
-    def say(self, kind: int, text: str, code: int = 0) -> None:
+    def say(self, kind: int, text: str, code: int = 0, a: int = 0) -> None:
         data = text.encode(errors="replace")[:_TEXT_BYTES].decode(errors="ignore").encode()
-        self.send(kind, code=code, data=data)
+        self.send(kind, a, code=code, data=data)
 
     def name_unsaved(self, text: str) -> None:
         """Warns of something that a restart would miss. The task's status and last line repeat the text."""
         self.say(WARNING, text, 1)
 
-    def tell_failure(self) -> None:
+    def tell_failure(self, exit_status: int) -> None:
         """Call this while the exception that ends the script is handled. The message may vary."""
         _, error, trace = sys.exc_info()
         where = [f" in {each.filename}:{each.lineno}" for each in traceback.extract_tb(trace)[-1:]]
-        self.say(FAILS, f"the script raises {type(error).__name__}{''.join(where)}", self.stage)
+        self.say(FAILS, f"the script raises {type(error).__name__}{''.join(where)}", self.stage, exit_status)
 
     def fail_restore(self, text: str) -> NoReturn:
         """Ends this start after an error in onward's own code, which the script must not catch."""
-        self.say(FAILS, re.sub(r" at 0x\w+", "", text), IN_RESTORE)
+        self.say(FAILS, re.sub(r" at 0x\w+", "", text), IN_RESTORE, 1)
         os._exit(1)
 
     def _await_answer(self, step: int, limit_s: float) -> Optional[Tuple[int, bool]]:
@@ -78,7 +102,7 @@ class Member:
             try:
                 kind, code, answered, flag, _ = HEAD.unpack_from(self._socket.recv(HEAD.size))
             except (OSError, struct.error):
-                self.close()
+                self.lose()
                 break
             if answered == step:
                 self._is_writing = bool(code)

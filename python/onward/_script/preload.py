@@ -56,7 +56,7 @@ def _is_own_user(connection: socket.socket) -> bool:
     return bool(struct.unpack("3i", credentials)[1] == os.getuid())
 
 
-def _hide_own_variables() -> None:
+def hide_own_variables() -> None:
     """The script and its children get the environment of torchrun."""
     preloaded = os.environ.pop("LD_PRELOAD", "").rpartition(":")[0]
     if preloaded:
@@ -156,7 +156,7 @@ def ask(words: List[str]) -> List[str]:
                 if len(answer) == _NUMBER.size:
                     connection.settimeout(None)
                     _stand_in(connection, _NUMBER.unpack(answer)[0])
-    _hide_own_variables()
+    hide_own_variables()
     files.watch_writers()
     return words
 
@@ -294,7 +294,7 @@ class _Preloader:
         os.sched_setaffinity(0, request["cores"])
         os.environ.clear()
         os.environ.update({**request["environment"], **self._written})
-        _hide_own_variables()
+        hide_own_variables()
         return list(request["words"])
 
 
@@ -364,7 +364,7 @@ def serve(run: str, library: str) -> List[str]:
             {"PYTHONHASHSEED": _OWN_HASH_SEED, **os.environ, **imports["variables"], "LD_PRELOAD": preloaded},
         )
     preloader = _Preloader(run, plan)
-    _hide_own_variables()
+    hide_own_variables()
     files.watch_writers()
     rewriting.learned.update(rewriting.read_learned(run))
     preloader.load(imports)

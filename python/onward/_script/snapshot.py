@@ -30,13 +30,13 @@ def _align(offset: int) -> int:
 
 class Snapshot:
     def __init__(self, descriptor: int) -> None:
-        self._descriptor = descriptor
+        self.descriptor = descriptor  # -1 until a candidate of a job step has become a rank
         self.memory: Optional[mmap.mmap] = None
         self.table: List[Tuple[bytes, int, int]] = []
 
     def _map(self) -> mmap.mmap:
         """The old mapping ends with the last tensor that shows it. Loading processes need neither."""
-        self.memory = mmap.mmap(self._descriptor, 0)
+        self.memory = mmap.mmap(self.descriptor, 0)
         self.memory.madvise(mmap.MADV_DONTFORK)
         return self.memory
 
@@ -57,7 +57,7 @@ class Snapshot:
         memory = self.memory
         if memory is None or len(memory) < _align(end):
             # Reserving the pages gives an error where touching them would give SIGBUS.
-            os.posix_fallocate(self._descriptor, 0, _align(end + end // 32 + (1 << 20)))
+            os.posix_fallocate(self.descriptor, 0, _align(end + end // 32 + (1 << 20)))
             memory = self._map()
         head = HEAD.pack(MAGIC, _align(end), len(self.table)) + b"".join(
             BLOB.pack(*each) for each in self.table

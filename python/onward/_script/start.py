@@ -43,9 +43,10 @@ def _hide_from_compiler(eval_frame: Any) -> None:
 class Start:
     outermost_frame: Any = None  # of onward, right above the script
 
-    def __init__(self, address: str, run: str) -> None:
-        self.member = member.Member(address)
-        self.run, self.rank, self.ranks = run, self.member.facts["rank"], self.member.facts["ranks"]
+    def __init__(self, own_member: member.Member, run: str) -> None:
+        self.member, self.run, facts = own_member, run, own_member.facts
+        self.rank, self.ranks = facts["rank"], facts["ranks"]
+        self.name = str(facts.get("name", self.rank))  # A process of a job step may not know its rank yet.
         self.snapshot = Snapshot(self.member.snapshot_descriptor)
         self.manifest, record = self.snapshot.read() if self.member.restored_step > 0 else (None, None)
         self.output = Output(os.path.join(run, "logs", f"rank-{self.rank}.repeated"))
@@ -62,10 +63,12 @@ class Start:
         self.chance = Chance(self.manifest["chance"] if self.manifest else self._read_shared_chance())
         choices.is_used = True
         stack_dump.offer()
-        number = self.member.facts["start"]
+        number = facts["start"]
+        lesson = os.path.join(run, "script", f"relearned.{facts.get('previous', number - 1)}")
         self._hides_prepared = notes.read(self._prepared_note())
         files.begin(run, self.rank, self.ranks, number, record, seed=self.chance.record["seed"],
-                    goes_back=os.path.exists(os.path.join(run, "script", f"relearned.{number - 1}")),
+                    name=self.name, candidate=facts.get("candidate", ""),
+                    goes_back=os.path.exists(lesson) and self.member.is_connected,
                     is_careful=self.member.facts["is_careful"] or os.path.exists(self.own_file("failed"))
                     or bool(self._hides_prepared))
         if self.manifest:
@@ -80,19 +83,37 @@ class Start:
         after_import("torch", self._begin_training)
 
     def own_file(self, name: str) -> str:
-        return os.path.join(self.run, "script", f"{name}.{self.rank}")
+        return os.path.join(self.run, "script", f"{name}.{self.name}")
 
     def _shared_chance(self) -> str:
-        return os.path.join(os.path.dirname(self.run), f"chance.{self.rank}")
+        return os.path.join(os.path.dirname(self.run), f"chance.{self.name}")
 
     def _read_shared_chance(self) -> Any:
-        """All runs of a drill get the seeds and the clock of the first."""
-        if not self.member.facts["drill"] or not os.path.exists(self._shared_chance()):
-            return None
-        with open(self._shared_chance()) as file:
-            return json.load(file)
+        """All runs of a drill get the seeds and the clock of the first. So does a parent of ranks."""
+        return notes.read(self._shared_chance() if self.member.facts["drill"] else self.own_file("chance"))
+
+    def prepare_spawn(self) -> None:
+        """The script starts a process that may be a rank. Each start repeats the script so far."""
+        if self.member.is_connected:
+            return
+        notes.write(self._shared_chance() if self.member.facts["drill"] else self.own_file("chance"),
+                    self.chance.record)
+        for path in list(files.written())[:1]:
+            if os.path.isfile(path):
+                self.name_unsaved(f"{sys.argv[0]} writes {path} before it starts its processes, and does so "
+                                  "again after each failure. A write by rank 0 would be undone")
+
+    def join(self) -> bool:
+        """The script trains. Returns whether its state can be saved."""
+        if not self.member.join():
+            self.place.is_lost = True
+            return False
+        self.rank, self.ranks = self.member.facts["rank"], self.member.facts["ranks"]
+        self.snapshot.descriptor = self.member.snapshot_descriptor
+        return True
 
     def end_setup(self) -> None:
+        self.join()
         self.chance.end()
         self.signals.begin()
         self.imports.end(self.run, self.rank)
@@ -156,6 +177,8 @@ class Start:
 
     def learn(self, lessons: Set[str], paths: List[str]) -> None:
         """Starts the task again, with the loops of these files followed."""
+        if not self.join():
+            return
         with open(self.own_file("learned"), "w") as file:
             json.dump(sorted({*rewriting.learned, *lessons}), file)
         open(os.path.join(self.run, "script", f"relearned.{self.member.facts['start']}"), "w").close()
@@ -175,13 +198,14 @@ class Start:
         self.member.say(member.DIFFERS, text)
         self.member.await_end()
 
-    def end(self, is_well: bool) -> None:
+    def end(self, exit_status: int) -> None:
+        is_well = exit_status == 0
         if os.getpid() != self._process:
             return
         if self.training:
             self.training.end_witness_steps()
         if not is_well:
-            self.member.tell_failure()
+            self.member.tell_failure(exit_status)
         was_on_the_way = self.place.is_on_the_way
         if was_on_the_way and is_well:
             self.differ(
@@ -199,3 +223,4 @@ class Start:
             self.training.end(is_well)
         self.signals.end()
         place.switch(False)
+        self.member.end(exit_status)

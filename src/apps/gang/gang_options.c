@@ -13,6 +13,7 @@ enum {
     KEY_RESTARTS,
     KEY_GRACE,
     KEY_TEE,
+    KEY_JOB_STEP,
     KEY_BY_NODE,
     KEY_VIRTUAL,
     KEY_NODES,
@@ -27,6 +28,7 @@ static const struct argp_option option_table[] = {
     {"gang-restarts", KEY_RESTARTS, "N", 0, "start all again at most N times", 0},
     {"grace", KEY_GRACE, "SECONDS", 0, "between SIGTERM and SIGKILL", 0},
     {"tee", KEY_TEE, NULL, 0, "show the rank before each line", 0},
+    {"job-step", KEY_JOB_STEP, "LAUNCHER", 0, "the site's launcher runs the command", 0},
     {"by-node", KEY_BY_NODE, NULL, 0, "behave as torchrun", 0},
     {"virtual-local-rank", KEY_VIRTUAL, NULL, 0, "each rank sees one GPU", 0},
     {"nodes", KEY_NODES, "N", 0, "this task is one of N nodes", 0},
@@ -77,6 +79,8 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
         return 0;
     case KEY_GRACE:
         settings->grace_s = strtod(value, NULL); /* the launcher has validated the value */
+        return 0;
+    case KEY_JOB_STEP: /* onward's launcher reads this in the task's record. */
         return 0;
     case KEY_TEE:
         settings->tags_lines = true;

@@ -16,4 +16,6 @@ onward_torchrun_SOURCES = \
 	src/apps/torchrun/retries.c \
 	src/apps/torchrun/retries.h \
 	src/apps/torchrun/snapshot.c \
-	src/apps/torchrun/snapshot.h
+	src/apps/torchrun/snapshot.h \
+	src/apps/torchrun/step_rank.c \
+	src/apps/torchrun/step_rank.h

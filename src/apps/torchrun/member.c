@@ -489,6 +489,19 @@ static void await_replacement(struct member *member)
     }
 }
 
+/* Other programs of the job step may follow the training. A failure among them goes back to the
+ * newest copy, and a stop keeps that copy. */
+static void await_step_end(struct member *member)
+{
+    struct rank_process *process = member->process;
+    while (process->is_of_step && !process->step.has_step_ended && !member->is_over &&
+           poll_task(member)) {
+        mark_place(member->ow, BEAT_FINAL);
+        worker_checkpoint_report(member->ow);
+        rank_process_wait(process, IDLE_NS, false);
+    }
+}
+
 static bool start(struct member *member, struct gang_order *order)
 {
     struct onward *ow = member->ow;
@@ -503,7 +516,12 @@ static bool start(struct member *member, struct gang_order *order)
     return check(member, rank_process_begin(member->process, ow->run.path, order, &ow->error)) &&
            (!part || check(member, snapshot_restore(&member->snapshot, &member->team, ow->role.rank,
                                                     ow->role.size, part, member->restored_bytes,
-                                                    &ow->error)));
+                                                    &ow->error))) &&
+           (!member->process->is_of_step ||
+            check(member, step_rank_publish_files(
+                              &member->process->step, ow->run.path, ow->role.rank,
+                              part ? (const struct script_part *)member->snapshot.bytes : NULL,
+                              &ow->error)));
 }
 
 void member_work(struct onward *ow, struct rank_process *process, struct retries retries)
@@ -519,11 +537,13 @@ void member_work(struct onward *ow, struct rank_process *process, struct retries
                              .is_verified = ow->complete_step == 0,
                              .restored_step = ow->complete_step};
     mark_place(ow, BEAT_FINAL); /* Only --hang limits the setup, after --start-limit. */
-    if (!placement_find(ow, process->settings, &order))
+    bool has_whole_nodes = placement_find(ow, process->settings, &order);
+    if (process->is_of_step ? process->step.number == 0 : !has_whole_nodes)
         await_replacement(&member);
     else if (start(&member, &order))
         while (follow_step(&member))
             ;
+    await_step_end(&member);
     rank_process_close(process, false);
     atomic_store(&ow->marks.now.program, 0);
     if (!member.is_over)

@@ -3,11 +3,10 @@
 #ifndef TORCHRUN_PROTOCOL_H
 #define TORCHRUN_PROTOCOL_H
 
-/* The launcher sets these for the members. */
-#define SCRIPT_ENTRY_VARIABLE "ONWARD_SCRIPT_ENTRY"  /* the path of _site/onward_script.py */
-#define SCRIPT_FILES_VARIABLE "ONWARD_FILES_LIBRARY" /* the path of libonward-files.so */
-#define SCRIPT_WAIT_VARIABLE "ONWARD_SCRIPT_WAIT_S"  /* for the replacement of a lost host */
-#define SCRIPT_DRILL_VARIABLE "ONWARD_SCRIPT_DRILL"  /* the role of the run, and its steps or 0 */
+#include "base/job_step.h"
+
+/* The launcher sets this for the members, beside the variables of base/job_step.h. */
+#define SCRIPT_WAIT_VARIABLE "ONWARD_SCRIPT_WAIT_S" /* for the replacement of a lost host */
 
 /* With this the user accepts a restore that differs. */
 #define SCRIPT_UNCHECKED_VARIABLE "ONWARD_UNCHECKED"
@@ -31,9 +30,10 @@ enum script_message {
     SCRIPT_VERIFIED,     /* The steps behind the restore have repeated. */
     SCRIPT_DIFFERS,      /* They have not; the text; code: 1 if that is a doubt, and no proof yet */
     SCRIPT_RESTART,      /* The script has to start again; the reason */
-    SCRIPT_FAILS,    /* The script is about to exit with an error, which its peers will follow; what
-                        and where; code: enum script_stage */
-    SCRIPT_WITNESSED /* The script computes no further witness step. */
+    SCRIPT_FAILS, /* The script is about to exit with an error, which its peers will follow; what
+                     and where; code: enum script_stage; a: its exit status */
+    SCRIPT_WITNESSED, /* The script computes no further witness step. */
+    SCRIPT_ENDS       /* A rank of a job step is about to exit with status 0. */
 };
 
 enum script_stage {

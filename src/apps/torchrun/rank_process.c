@@ -111,6 +111,10 @@ static int prepare(void *launch_context, const void *order, struct runner_launch
 int rank_process_open(struct rank_process *process, const struct gang_settings *settings,
                       struct error *error)
 {
+    *process = (struct rank_process){
+        .settings = settings, .tees = {{.fd = -1}, {.fd = -1}}, .listener = -1, .socket = -1};
+    if ((process->is_of_step = step_rank_open(&process->step)))
+        return ONWARD_OK;
     struct launch_context context = {.settings = settings,
                                      .command = gang_command_create(settings),
                                      .entry = getenv(SCRIPT_ENTRY_VARIABLE),
@@ -121,8 +125,6 @@ int rank_process_open(struct rank_process *process, const struct gang_settings *
                                      .context = &context,
                                      .setup = take_setup,
                                      .prepare = prepare};
-    *process = (struct rank_process){
-        .settings = settings, .tees = {{.fd = -1}, {.fd = -1}}, .listener = -1, .socket = -1};
     if (!context.command)
         return error_set(error, ONWARD_ERR_MEMORY, "no memory to start");
     if (!context.files_library || count_words(settings->command) < 3)
@@ -139,6 +141,8 @@ int rank_process_open(struct rank_process *process, const struct gang_settings *
 int rank_process_begin(struct rank_process *process, const char *run,
                        const struct gang_order *order, struct error *error)
 {
+    if (process->is_of_step)
+        return step_rank_listen(&process->step, (int)order->name.id, &process->listener, error);
     gang_logs_follow(process->settings, run, order, process->tees);
     process->has_begun =
         runner_setup(process->runner, run, strlen(run)) && runner_give(process->runner, order, 1);
@@ -163,15 +167,28 @@ static void take_result(struct rank_process *process)
     }
 }
 
+static void note_end(struct rank_process *process, struct runner_result result)
+{
+    process->result = process->has_ended ? process->result : result;
+    process->has_ended = true;
+}
+
 void rank_process_wait(struct rank_process *process, int64_t limit_ns, bool wants_message)
 {
-    struct pollfd fds[] = {{process->has_ended ? -1 : runner_fd(process->runner), POLLIN, 0},
+    int end = process->is_of_step  ? process->step.ended_call
+              : process->has_ended ? -1
+                                   : runner_fd(process->runner);
+    struct pollfd fds[] = {{end, POLLIN, 0},
                            {process->listener, POLLIN, 0},
                            {wants_message ? process->socket : -1, POLLIN, 0}};
     struct timespec limit = {limit_ns / 1000000000, limit_ns % 1000000000};
     ppoll(fds, sizeof fds / sizeof *fds, &limit, NULL); /* A signal only ends the wait early. */
-    if (fds[0].revents)
+    if (fds[0].revents && process->is_of_step)
+        step_rank_take_end(&process->step);
+    else if (fds[0].revents)
         take_result(process);
+    if (process->step.has_step_ended && process->socket < 0)
+        note_end(process, (struct runner_result){.exit_status = 0});
     if (fds[1].revents && (process->socket = wire_accept(process->listener, &process->pid)) >= 0)
         wire_close(&process->listener);
     for (int i = 0; wants_message && i < 2; i++)
@@ -186,6 +203,11 @@ bool rank_process_receive(struct rank_process *process, struct wire_message *mes
         wire_close(&process->socket);
     if (result == WIRE_RECEIVED)
         wire_close_fds(message);
+    int32_t kind = result == WIRE_RECEIVED ? message->head.kind : 0;
+    if (process->is_of_step && (kind == SCRIPT_FAILS || kind == SCRIPT_ENDS))
+        note_end(process, (struct runner_result){.exit_status = (uint8_t)message->head.a});
+    if (process->is_of_step && result == WIRE_CLOSED)
+        note_end(process, (struct runner_result){.signal = SIGKILL});
     return result == WIRE_RECEIVED;
 }
 
@@ -200,6 +222,7 @@ void rank_process_close(struct rank_process *process, bool with_grace)
         rank_process_wait(process, LOOK_NS, true);
     runner_stop(process->runner, false);
     process->runner = NULL;
+    step_rank_close(&process->step);
     process->has_ended = true;
     for (int i = 0; i < 2; i++) {
         gang_tee_look(&process->tees[i], true);

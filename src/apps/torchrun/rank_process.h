@@ -1,15 +1,18 @@
 /* rank_process.h - the script of one rank: starts it by a runner, shows its output, and exchanges
- * messages with it (protocol.h). */
+ * messages with it (protocol.h). In a job step the site's launcher does the first two. */
 #ifndef TORCHRUN_RANK_PROCESS_H
 #define TORCHRUN_RANK_PROCESS_H
 
 #include "apps/gang/gang_command.h"
 #include "apps/gang/gang_tee.h"
+#include "apps/torchrun/step_rank.h"
 #include "host/programs/wire.h"
 
 struct rank_process {
     const struct gang_settings *settings;
     struct runner *runner;
+    bool is_of_step; /* There is no runner then. */
+    struct step_rank step;
     struct gang_tee tees[2];
     int listener, socket; /* -1: none */
     pid_t pid;            /* of the script, once it has connected */

@@ -170,3 +170,28 @@ bool option_list_explain(const struct option_list *list, const char *word, char 
         return false;
     return word[1] == '-' ? explain_long(list, word, &words) : explain_short(list, word, &words);
 }
+
+/* Returns how many words the option at `word` takes, or 0 if the list has no such option. */
+static int measure_option(const struct option_list *list, const char *word)
+{
+    size_t length = strcspn(word, "=");
+    if (!strcmp(word, "--help") || !strcmp(word, "-h") || !strcmp(word, "--usage"))
+        return 1;
+    for (int i = 0; i < list->count && !strncmp(word, "--", 2); i++) {
+        const struct argp_option *option = list->entries[i].option;
+        if (!list->entries[i].hidden && option->name && strlen(option->name) == length - 2 &&
+            !strncmp(option->name, word + 2, length - 2))
+            return option->arg && !(option->flags & OPTION_ARG_OPTIONAL) && !word[length] ? 2 : 1;
+    }
+    return 0;
+}
+
+int option_list_count_leading(const struct argp *argp, int argc, char **argv)
+{
+    struct option_list list;
+    int own = 1;
+    option_list_make(&list, argp);
+    for (int words; own < argc && (words = measure_option(&list, argv[own])) > 0;)
+        own = own + words < argc ? own + words : argc;
+    return own;
+}

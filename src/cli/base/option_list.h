@@ -49,6 +49,10 @@ struct option_list {
 /* Lists the options of argp and its children, in the order of help. */
 void option_list_make(struct option_list *list, const struct argp *argp);
 
+/* Returns the index of the first word behind argv[0] that is no long option of the verb, nor the
+ * value of one. Another program's arguments follow from there. */
+int option_list_count_leading(const struct argp *argp, int argc, char **argv);
+
 /* Explains in text why argp rejected `word', as in "--hots: no such option; the nearest is
  * --hosts". Returns false if the word is valid. */
 bool option_list_explain(const struct option_list *list, const char *word, char *text,

@@ -4,6 +4,7 @@
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/drill/script_drill.h"
+#include "cli/verbs/verb.h"
 
 #include <string.h>
 #include <time.h>
@@ -86,9 +87,11 @@ static void check_input(const struct drill_input *input)
 /* A task may be called torchrun too, and then comes with --mtbf. */
 static bool begins_command(const struct drill_input *input, char *const *words)
 {
-    static const char *const verbs[] = {"torchrun", "accelerate", "deepspeed",
-                                        "mpirun",   "mpiexec",    NULL};
-    bool is_command = is_one_of(words[0], verbs) && words[1] && !(input->mtbf_s > 0);
+    static const char *const verbs[] = {"torchrun", "accelerate", "deepspeed", "mpirun",
+                                        "mpiexec",  "srun",       "exec",      NULL};
+    extern const struct verb verb_python;
+    bool is_command = (is_one_of(words[0], verbs) || verb_is(&verb_python, words[0])) && words[1] &&
+                      !(input->mtbf_s > 0);
     for (; is_command && *words; words++)
         is_command = !begins_with(*words, "--mtbf");
     return is_command;

@@ -111,7 +111,7 @@ static int launch_and_resume(const struct script_drill *drill, struct trial *tri
     int status = 0;
     int code = launch(drill, trial, drill->words[0],
                       (const char *[]){"--task", trial->task, "--host-failures=1",
-                                       "--checkpoint=1000000000", NULL},
+                                       "--checkpoint=1000000000", "--no-requeue", NULL},
                       drill->words + 1, &status, error);
     snprintf(done, sizeof done, "%s/script/stop.done", trial->run);
     trial->was_stopped = code == ONWARD_OK && WIFEXITED(status) &&

@@ -4,10 +4,12 @@
 
 #include <limits.h>
 
+#include "launch/job_step/job_step.h"
 #include "store/rundir/rundir.h"
 
 struct script_start {
-    char entry[PATH_MAX], files_library[PATH_MAX];
+    char entry[PATH_MAX], files_library[PATH_MAX], entry_library[PATH_MAX];
+    struct job_step_settings job_step; /* Its launcher is NULL if onward starts the ranks. */
     const char *preloader[7]; /* the command for the keepers; the first word is NULL without one */
 };
 
@@ -15,8 +17,11 @@ struct script_start {
  */
 const char *script_start_python(const struct task_record *record);
 
+/* Returns whether the site's launcher starts the task's ranks. */
+bool script_start_has_job_step(const struct task_record *record);
+
 /* Sets or clears the variables of apps/torchrun/protocol.h. The record and `run` are borrowed. */
 int script_start_prepare(struct script_start *start, const struct task_record *record,
-                         const char *run, struct error *error);
+                         const char *run, bool is_resumed, struct error *error);
 
 #endif

@@ -28,6 +28,7 @@
 #include "launch/hosts/link.h"
 #include "launch/hosts/mpi_probe.h"
 #include "launch/hosts/network.h"
+#include "launch/job_step/step_environment.h"
 #include "launch/plain/plain.h"
 #include "launch/programs/find.h"
 #include "launch/programs/python_use.h"
@@ -72,6 +73,8 @@ static int fix_ranks(const struct launch_options *options, struct task_record *r
     if (strcmp(record->program, "run") != 0 && strcmp(record->program, "torchrun") != 0)
         return error_set(error, ONWARD_ERR_INPUT,
                          "--recovery world: expected a program with onward_world.h");
+    if (script_start_has_job_step(record)) /* The step shows its ranks (launch/job_step). */
+        return ONWARD_OK;
     uint32_t ranks = record->subtask_count ? record->subtask_count : record->workers;
     const uint32_t given[] = {options->workers, options->min_workers, options->max_workers};
     static const char *const names[] = {"-n", "--min", "--max"};
@@ -156,6 +159,10 @@ static void describe(const struct task_record *record, const struct rundir *rund
                      const struct command_settings *command, char *line, size_t line_bytes)
 {
     char devices[256];
+    if (script_start_has_job_step(record)) {
+        snprintf(line, line_bytes, "task %s in %s", record->task, rundir_path(rundir));
+        return;
+    }
     int used = snprintf(line, line_bytes, "task %s in %s, %u worker%s", record->task,
                         rundir_path(rundir), record->workers, record->workers == 1 ? "" : "s");
     if (!*record->hosts || command->is_plain || used < 0 || (size_t)used >= line_bytes)
@@ -211,6 +218,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.job.give_back |= settings.job.nodes.most > 0;
     settings.residents.relay = *paths->relay ? paths->relay : NULL;
     settings.residents.preloader = paths->script.preloader[0] ? paths->script.preloader : NULL;
+    settings.job_step = paths->script.job_step.launcher ? &paths->script.job_step : NULL;
     settings.variables = &paths->line.variables;
     struct plain_settings plain = {.restart_command = or_empty(record->plain.restart_command),
                                    .restart_file = or_empty(record->plain.restart_file),
@@ -275,7 +283,8 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
         return say_error(&error);
     settings_export_spawns(mpi_probe_allows_spawns(&allotment->command));
     settings_export(options, base, record);
-    if (script_start_prepare(&paths->script, record, rundir_path(rundir), &error) != ONWARD_OK ||
+    if (script_start_prepare(&paths->script, record, rundir_path(rundir), paths->again, &error) !=
+            ONWARD_OK ||
         start_line_keep_input(&paths->line, record, rundir, paths->again, &error) != ONWARD_OK)
         return say_error(&error);
     struct notify *notify = NULL;
@@ -517,6 +526,9 @@ int start_task(const struct launch_options *options, struct task_record *record,
         return exit_code;
     launch_options_fill(&here);
     here.requeue |= options->requeues_by_default && !options->no_requeue && batch_now();
+    if (script_start_has_job_step(record) && !getenv(SUCCESSOR_VARIABLE) &&
+        step_environment_keep(&error) != ONWARD_OK)
+        return say_error(&error);
     successor_begin(&paths.succession);
     python_prepare(record->arguments, record->argument_count);
     bool found = find_place(&here, &placed, &paths, &error) == ONWARD_OK;

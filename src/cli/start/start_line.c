@@ -1,6 +1,8 @@
 /* start_line.c - see start_line.h. */
 #include "cli/start/start_line.h"
 
+#include "cli/start/script_start.h"
+
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -184,7 +186,9 @@ int start_line_keep_input(const struct mpirun_line *line, const struct task_reco
     enum source source = find_source();
     unsetenv(INPUT_VARIABLE); /* An enclosing task may have set both. */
     unsetenv(INPUT_RANK_VARIABLE);
-    if ((!is_plain && !is_kind(record, "run")) || !strcmp(reader, "none"))
+    if ((!is_plain && !is_kind(record, "run")) || !strcmp(reader, "none") ||
+        (script_start_has_job_step(record) &&
+         source > SOURCE_DATA)) /* The step reads a terminal. */
         return ONWARD_OK;
     int code = file_join(path, sizeof path, rundir_path(rundir), "stdin", error);
     if (code != ONWARD_OK)

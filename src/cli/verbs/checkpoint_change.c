@@ -210,7 +210,9 @@ static int export_safetensors(const struct ckpt_input *input, const struct rundi
     int code = rundir_read_task(rundir, &record, error);
     if (code != ONWARD_OK)
         return code;
-    const char *python = script_start_python(&record);
+    char found[PATH_MAX];
+    const char *python =
+        step_record_find_python(run, found, sizeof found) ? found : script_start_python(&record);
     code = python ? export_script(input, python, run, step, place, error)
                   : checkpoint_export_model(run, step, input->model, place, input->force, error);
     task_record_clear(&record);

@@ -20,6 +20,7 @@ libcli_la_SOURCES += \
 	src/cli/verbs/verb_gc.c \
 	src/cli/verbs/verb_help.c \
 	src/cli/verbs/verb_import.c \
+	src/cli/verbs/verb_job_step.c \
 	src/cli/verbs/verb_join.c \
 	src/cli/verbs/verb_launchers.c \
 	src/cli/verbs/verb_lineup.c \

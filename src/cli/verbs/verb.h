@@ -11,7 +11,7 @@ struct verb {
     int (*run)(int argc, char **argv); /* argv[0] is the verb; returns the exit status */
 };
 
-/* Returns whether `name` means this verb. mpiexec means mpirun. */
+/* Returns whether `name` means this verb. mpiexec means mpirun, and any Python means python. */
 bool verb_is(const struct verb *verb, const char *name);
 /* Looks up a verb in a list that ends with NULL. Prints an error and returns NULL if there is no
  * such verb. */

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/say.h"
 #include "cli/base/nearest.h"
 #include "cli/verbs/verb.h"
@@ -25,6 +26,10 @@ static int list_verbs(const struct verb *const *verbs)
 
 bool verb_is(const struct verb *verb, const char *name)
 {
+    const char *slash = strrchr(name, '/'), *file = slash ? slash + 1 : name;
+    if (begins_with(file, "python") &&
+        !file[strlen("python") + strspn(file + strlen("python"), "0123456789.t")])
+        name = "python";
     return !strcmp(verb->name, strcmp(name, "mpiexec") ? name : "mpirun");
 }
 
@@ -37,7 +42,14 @@ const struct verb *verb_find(const struct verb *const *verbs, const char *name)
             return verb;
         nearest_look(&nearest, verb->name);
     }
-    if (nearest.found)
+    char path[PATH_MAX];
+    if (ends_with(name, ".py"))
+        say("%s: no such verb; `onward python %s' runs that script", name, name);
+    else if (find_program(name, path, sizeof path, NULL) == ONWARD_OK)
+        say("%s: no such verb; `onward exec %s ...' runs that command on this host, and saves the "
+            "training in it",
+            name, name);
+    else if (nearest.found)
         say("%s: no such verb; the nearest is `onward %s'", name, nearest.found);
     else
         say("%s: no such verb; `onward --help' lists them", name);

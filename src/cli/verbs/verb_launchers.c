@@ -9,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/match.h"
 #include "base/say.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
@@ -34,32 +33,13 @@ static error_t parse_option(int key, char *text, struct argp_state *state)
 
 static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
 
-/* Returns how many words onward's option at `word` takes, or 0 if onward has no such option. */
-static int measure_option(const struct argp *argp, const char *word)
-{
-    struct option_list list;
-    size_t length = strcspn(word, "=");
-    if (!strcmp(word, "--help") || !strcmp(word, "-h") || !strcmp(word, "--usage"))
-        return 1;
-    option_list_make(&list, argp);
-    for (int i = 0; i < list.count && begins_with(word, "--"); i++) {
-        const struct argp_option *option = list.entries[i].option;
-        if (!list.entries[i].hidden && option->name && strlen(option->name) == length - 2 &&
-            !strncmp(option->name, word + 2, length - 2))
-            return option->arg && !(option->flags & OPTION_ARG_OPTIONAL) && !word[length] ? 2 : 1;
-    }
-    return 0;
-}
-
 static int translate(const struct argp *argp, const char *name, int argc, char **argv)
 {
     char entry[PATH_MAX], self[PATH_MAX], own_count[16], *python[TORCHRUN_PYTHON_WORDS];
     struct launch_options launch;
     struct error error;
     uint32_t taken;
-    int own = 1;
-    for (int words; own < argc && (words = measure_option(argp, argv[own])) > 0;)
-        own = own + words < argc ? own + words : argc;
+    int own = option_list_count_leading(argp, argc, argv);
     char **words = calloc((size_t)argc + 8, sizeof *words);
     if (!words)
         options_refuse("%s: out of memory", argv[0]);

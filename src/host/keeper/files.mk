@@ -13,6 +13,7 @@ onward_keeper_SOURCES = \
 	src/host/keeper/adoption.c \
 	src/host/keeper/calls.c \
 	src/host/keeper/calls.h \
+	src/host/keeper/job_steps.c \
 	src/host/keeper/keeper.h \
 	src/host/keeper/keeper_main.c \
 	src/host/keeper/orders.c \

@@ -72,6 +72,9 @@ struct keeper {
         struct child child; /* 0: the entry is free */
         json_int_t caller;
     } daemons[KEEPER_DAEMONS];
+    struct {
+        int64_t newest, ended; /* Those up to `ended` are to be killed. */
+    } job_steps;
     struct child preloader;    /* outlives mpirun, with the imports of a script; 0: none */
     struct programs *programs; /* NULL until the launcher asks for some */
 };
@@ -86,11 +89,16 @@ void orders_obey(struct keeper *keeper, const json_t *order);
 void orders_reap(struct keeper *keeper);
 /* Removes the files that dead MPI processes left on this host. */
 void orders_tidy(struct keeper *keeper);
-/* Kills everything below the keeper but the resident programs. */
+/* Kills everything below the keeper but the resident programs, and the job step. */
 void orders_end_mpirun(struct keeper *keeper);
 
 /* Kills everything below the keeper. */
 void orders_abandon(struct keeper *keeper);
+
+/* Searches, terminates or kills the processes of a job step, as the order says. */
+void job_steps_obey(struct keeper *keeper, const json_t *order);
+/* Kills the job steps that have ended. Returns whether none of their processes is left. */
+bool job_steps_kill(const struct keeper *keeper, double limit_s);
 
 /* Each returns a NULL-terminated list for orders_free_words, or NULL. The second has the keeper's
  * variables and then the given ones, with only the last of each name. */

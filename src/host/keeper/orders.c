@@ -58,7 +58,8 @@ static bool kill_all(struct keeper *keeper, int64_t spared, bool searches, int64
     double deadline_s = clock_now_s() + kill_limit_s;
     choice.before = before;
     do {
-        bool are_gone = child_kill_below(is_spared, &sparing, slice_s);
+        bool are_gone = job_steps_kill(keeper, slice_s);
+        are_gone &= child_kill_below(is_spared, &sparing, slice_s);
         for (int i = 0; i < KEEPER_DAEMONS; i++) { /* No caller waits for a killed daemon. */
             struct child *daemon = &keeper->daemons[i].child;
             if (child_await(daemon, 0) && daemon->status == SIGKILL)
@@ -159,6 +160,7 @@ static void sweep(struct keeper *keeper, const json_t *order)
 
 void orders_end_mpirun(struct keeper *keeper)
 {
+    keeper->job_steps.ended = keeper->job_steps.newest;
     kill_all(keeper, 0, false, 0);
 }
 
@@ -167,7 +169,7 @@ void orders_abandon(struct keeper *keeper)
     programs_close(keeper->programs, 0);
     keeper->programs = NULL;
     keeper->preloader.pid = 0;
-    kill_all(keeper, 0, false, 0);
+    orders_end_mpirun(keeper);
     /* A killed launcher's pipe may close before its lock on the session directory is released. */
     double deadline_s = clock_now_s() + kill_limit_s;
     while (process_killed_status(getppid()) && clock_now_s() < deadline_s)
@@ -435,6 +437,7 @@ void orders_obey(struct keeper *keeper, const json_t *order)
                   {"survey", survey},
                   {"preloader", run_preloader},
                   {"activity", tell_activity},
+                  {"job_step", job_steps_obey},
                   {"board", take_board},
                   {"reply", take_reply}};
     const char *name = json_string_value(json_object_get(order, "order"));

@@ -217,6 +217,13 @@ static void add_mapping(struct list *list, const struct command_settings *settin
                  (settings->binding == BINDING_DEFAULT && !is_crowded);
     if (!binds)
         add_all(list, (const char *const[]){"--bind-to", "none"}, 2);
+    if (over && settings->seats_file) {
+        add_all(list,
+                (const char *const[]){"--hostfile", settings->seats_file, "--map-by",
+                                      "seq:OVERSUBSCRIBE"},
+                4);
+        return;
+    }
     if (over && !has_argument(settings, "--host"))
         add_hosts(list, "--host", over->hosts, !settings->is_plain);
     if (!binds)

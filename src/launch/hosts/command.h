@@ -52,7 +52,9 @@ struct command_settings {
     const char *parent;
     const char *const *program; /* the program and its arguments */
     uint32_t program_count;
-    const char *session;              /* mpirun's session directory; NULL for its default */
+    const char
+        *seats_file;     /* has the host of each rank, one a line; NULL: mpirun fills the hosts */
+    const char *session; /* mpirun's session directory; NULL for its default */
     const struct command_hosts *over; /* NULL to run only on this machine */
 };
 

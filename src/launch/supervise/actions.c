@@ -84,7 +84,9 @@ static void claim(struct supervision *s, bool is_again)
     if (code == ONWARD_OK || !rundir_may_recover(&error))
         code = rundir_claim(rundir, &s->task.incarnation, &error);
     if (code == ONWARD_OK) {
-        tell_relaunch(s);
+        /* The members that move to their ranks are onward's own affair. */
+        if (s->job_step.wish != JOB_STEP_RESEAT || s->cause.script.wish != WISH_RESTART)
+            tell_relaunch(s);
         task_tell_type(&s->task, SUPERVISOR_CLAIMED);
         return;
     }
@@ -160,7 +162,9 @@ static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnat
     export_number("ONWARD_INCARNATION", incarnation);
     export_number("ONWARD_START", ++s->task.starts.count);
     allotment->member_count = supervisor_wanted_members(&s->task.supervisor);
-    int code = allot_command(allotment, incarnation, error);
+    int code = job_step_launch(&s->job_step, allotment, error);
+    if (code == ONWARD_OK)
+        code = allot_command(allotment, incarnation, error);
     allotment->command = command;
     allotment->member_count = member_count;
     if (code == ONWARD_OK)
@@ -498,6 +502,7 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
         requests_tell_yielded(&s->requests);
         break;
     case DO_TAKE_STOCK:
+        job_step_interrupt(&s->job_step);
         take_stock(s, action->flag);
         break;
     case DO_KILL_MPIRUN:
@@ -507,6 +512,7 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
         list_unhealthy(s);
         plan_parting(s);
         cause_end_task(&s->cause);
+        job_step_conclude(&s->job_step);
         break;
     }
 }

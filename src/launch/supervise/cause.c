@@ -146,6 +146,11 @@ struct aftermath cause_weigh(struct cause *cause)
     if (!culprit || culprit->notice.request != NOTICE_REPEAT || cause->lost_host[0])
         cause->script.wish = WISH_NONE;
     describe(cause, outcome, cause->text, sizeof cause->text);
+    if (outcome == OUTCOME_CUT_OFF && !cause->lost_host[0] &&
+        cause->job_step->wish != JOB_STEP_NO_WISH) {
+        cause->script.wish = cause->job_step->wish == JOB_STEP_END ? WISH_END : WISH_RESTART;
+        snprintf(cause->script.reason, sizeof cause->script.reason, "%s", task->cut_off);
+    }
     cause->is_bad_input = !monitor_has_opened(cause->monitor) &&
                           (mpirun_exited_with(cause->monitor->mpirun, EXIT_USAGE) ||
                            (culprit && culprit->notice.exit_status == EXIT_USAGE));

@@ -3,6 +3,7 @@
 #ifndef LAUNCH_CAUSE_H
 #define LAUNCH_CAUSE_H
 
+#include "launch/job_step/job_step.h"
 #include "launch/supervise/monitor.h"
 #include "launch/supervise/requests.h"
 #include "launch/supervise/script_news.h"
@@ -13,6 +14,7 @@ struct cause {
     struct task *task;
     struct monitor *monitor;
     const struct yield *yield;
+    const struct job_step *job_step;
     struct script_news script;
     struct error disk_error; /* why the newest claim could not be written */
     char lost_host[192];     /* the reason for OUTCOME_HOST_LOST */

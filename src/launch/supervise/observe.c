@@ -117,12 +117,18 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
     struct keepers_call call = {host, event_number(message, "call")};
     const char *kind = event_text(message, "kind");
     bool is_current = event_number(message, "incarnation") == task->incarnation;
+    bool is_of_step =
+        s->job_step.settings && event_number(message, "job_step") == s->job_step.record.number;
     bool is_running = is_current && supervisor_is_running(&task->supervisor);
     json_t *value = NULL;
     if (board_take(&task->board, call, message))
         return;
     if (!strcmp(kind, "rollback") && is_current) {
         rollback_take(&s->rollback, task, call, event_number(message, "step"));
+        return;
+    }
+    if (!strcmp(kind, "rank")) {
+        job_step_take_report(&s->job_step, call, message);
         return;
     }
     if (!strcmp(kind, "dead_links") && is_running) {
@@ -133,7 +139,7 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
         log_event(task, json_object_get(message, "event"));
     else if (!strcmp(kind, "request") && is_running)
         value = request_queue_fetch(&task->requests);
-    else if (!strcmp(kind, "script") && is_current)
+    else if (!strcmp(kind, "script") && (is_current || is_of_step))
         value = script_news_take(&s->cause.script, task, message);
     else if (!strcmp(kind, "confirm"))
         value = json_boolean(is_running);
@@ -163,6 +169,8 @@ static void take_message(void *context, uint32_t host, const json_t *message)
         note_programs(s, host, message);
     else if (json_object_get(message, "activity"))
         monitor_note_activity(&s->monitor, (enum activity)event_number(message, "activity"));
+    else if (json_object_get(message, "job_step"))
+        job_step_take_tasks(&s->job_step, host, message);
     else if (json_object_get(message, "ending"))
         note_ending(s);
     else
@@ -287,7 +295,10 @@ static void take_event(void *context, const json_t *logged)
     requests_event(&s->requests, event);
     health_see_event(&s->health, event);
     detector_event(&s->monitor.detector, event);
-    monitor_show_event(&s->monitor, event);
+    /* At step 0 the members of a job step may not be those of its ranks yet. */
+    if (!s->job_step.settings || strcmp(what, "epoch") != 0 ||
+        event_number(event, "resume_step") > 0)
+        monitor_show_event(&s->monitor, event);
     json_decref(event);
 }
 
@@ -331,7 +342,7 @@ static void tell_progress(struct supervision *s)
         .members = status->workers + status->spares + status->vacant + status->slow.removed,
         .workers = status->workers,
         .keeps_shards = status->keeps_shards,
-        .least_workers = status->least_workers,
+        .least_workers = s->job_step.settings ? 0 : status->least_workers, /* see layout.h */
         .leaves_until_s = s->monitor.timing.leaves_until_s};
     progress.has_status &= status->epoch > 0 || status->exit_code >= 0;
     task_tell(&s->task,
@@ -412,6 +423,7 @@ static void look_at_incarnation(struct supervision *s)
         joins_look(&s->joins, false);
         requests_look_for_early_stop(&s->requests);
         look_for_failure(s, is_gone, lingers);
+        job_step_look(&s->job_step);
     }
     tell_progress(s);
     if (is_gone)

@@ -118,6 +118,8 @@ static int open_parts(struct supervision *s, struct error *error)
     if (code == ONWARD_OK)
         code = plain_open(&s->plain, error);
     if (code == ONWARD_OK)
+        code = job_step_open(&s->job_step, error);
+    if (code == ONWARD_OK)
         code = keepers_open(&s->task.keepers, s->task.places, &listener, s->task.settings->detect_s,
                             error);
     if (code == ONWARD_OK && !s->task.places->is_alone)
@@ -174,6 +176,7 @@ static void close_parts(struct supervision *s)
     signals_close(&s->signals);
     monitor_close(&s->monitor);
     plain_close(&s->plain);
+    job_step_close(&s->job_step);
     s->task.settings->allotment->daemon_agent = NULL;
 }
 
@@ -195,10 +198,12 @@ int supervise(const struct supervise_settings *settings, struct supervise_result
     s->task.incarnation = settings->incarnation;
     s->task.starts.best_checkpoint = -1;
     s->signals.task = s->requests.task = s->joins.task = s->growth.task = s->leadership.task =
-        s->plain.task = s->monitor.task = s->health.task = s->cause.task = &s->task;
+        s->job_step.task = s->plain.task = s->monitor.task = s->health.task = s->cause.task =
+            &s->task;
     s->plain.mpirun = s->monitor.mpirun = &s->mpirun;
     s->monitor.plain = &s->plain;
     s->health.monitor = s->cause.monitor = &s->monitor;
+    s->cause.job_step = &s->job_step;
     s->cause.yield = &s->requests.yield;
     s->leadership.host_file = settings->hostfile;
     s->monitor.detector.listener.fd = s->task.watch.events_fd = s->next_watch.events_fd = -1;

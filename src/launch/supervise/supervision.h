@@ -31,6 +31,7 @@ struct supervision {
     struct task task;
     struct mpirun mpirun, standby;
     struct plain plain;
+    struct job_step job_step;
     struct monitor monitor;
     struct requests requests;
     struct rollback rollback;

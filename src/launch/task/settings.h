@@ -9,6 +9,7 @@
 #include "launch/mpirun/line.h"
 #include "store/rundir/rundir.h"
 
+struct job_step_settings;
 struct notify;
 struct plain_settings;
 
@@ -49,6 +50,7 @@ struct supervise_settings {
     } residents;                        /* These processes outlive mpirun. */
     const struct word_list *variables;  /* NAME=VALUE from -x, for resident programs */
     const struct plain_settings *plain; /* NULL if the program uses libonward */
+    const struct job_step_settings *job_step; /* NULL unless the site's launcher starts the ranks */
     const struct viewer *viewer;
     struct notify *notify; /* NULL without --notify */
 };

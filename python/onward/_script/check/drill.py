@@ -115,7 +115,7 @@ class Drill:
             self.end_training()
         variables = {name: [*each, self._first.get(name, ("",))[0] != each[0]]
                      for name, each in (self._last or {}).items()}
-        notes.write(self._start.own_file("variables"),
+        notes.write(os.path.join(self._start.run, "script", f"variables.{self._start.rank}"),
                     {"restored": self._start.member.restored_step, "steps": step, "variables": variables})
         if self._is_surveying:
             self._write_plan({**self._survey.plan(), "last": step if 0 < self._plan["last"] <= step else 0})

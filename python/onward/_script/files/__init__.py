@@ -7,12 +7,13 @@ import builtins
 import contextlib
 import ctypes
 import functools
+import glob
 import io
 import json
 import os
 import sys
 import weakref
-from typing import Any, Dict, Optional
+from typing import Any, Dict, List, Optional, Tuple
 
 from ..._ranks.imports import after_import
 from . import compressed, hdf5, libfiles, mapped, sqlite, temporary
@@ -104,21 +105,52 @@ def flush() -> None:
 
 
 def begin(run: str, rank: int, ranks: int, start: int, record: Optional[bytes], *, seed: int = 0,
-          goes_back: bool = False, is_careful: bool = False) -> None:
+          name: str = "", candidate: str = "", goes_back: bool = False, is_careful: bool = False) -> None:
     """Without a record the files stay as they are, unless `goes_back` asks for the task's beginning.
 
-    `seed` is the same in each start. If `is_careful`, a repeated setup prepares its data again.
+    `seed` is the same in each start. If `is_careful`, a repeated setup prepares its data again. `name` stands
+    for the rank in the names of files. `candidate` is the label of a process that may become a rank.
     """
     of_library, _, own = (record or b"").partition(_OWN_PART)
     noted = json.loads(own or "{}")
-    sqlite.begin(run, rank, start, noted.get("sqlite"), record is not None, goes_back)
+    name = name or str(rank)
+    check(library.onward_files_label_candidate(candidate.encode()))
+    sqlite.begin(run, name, start, noted.get("sqlite"), record is not None, goes_back)
     check(library.onward_files_begin_script(
-        os.fsencode(run), rank, ranks, ctypes.c_int64(start), record and of_library,
+        os.fsencode(run), rank, max(ranks, rank + 1), ctypes.c_int64(start), record and of_library,
         ctypes.c_size_t(len(of_library)), goes_back * _GO_BACK | is_careful * _HIDE_PREPARED))
     hdf5.mark_closed(noted.get("hdf5", ()))
-    temporary.begin(f"{seed} {rank}", noted.get("temporary"))
+    temporary.begin(f"{seed} {name}", noted.get("temporary"))
     if record:
         _load_libraries_from_scratch()
+
+
+def _list_candidates(run: str, start: int) -> List[Tuple[str, List[str]]]:
+    """Returns each journal of a candidate, with the names of its process and of that one's parents."""
+    paths = glob.glob(os.path.join(glob.escape(run), "files", str(start), "candidate.*"))
+    return [(path, os.path.basename(path).split(".")[1].split("+")) for path in paths]
+
+
+def become_rank(run: str, start: int, label: str, rank: int, ranks: int) -> None:
+    """Makes the journals of this candidate and of its children count. A child that is a rank itself takes
+    its own journals back."""
+    name = label.rpartition("+")[2]
+    check(library.onward_files_become_rank(rank, ranks))
+    with suspended():
+        folder = os.path.join(run, "files", str(start))
+        taken = glob.glob(os.path.join(glob.escape(folder), f"journal.*.candidate.*{name}.*"))
+        for path in [path for path, names in _list_candidates(run, start) if name in names] + taken:
+            own = "candidate." + os.path.basename(path).partition("candidate.")[2]
+            with contextlib.suppress(FileNotFoundError):  # The parent or the child has been quicker.
+                os.rename(path, os.path.join(folder, f"journal.{rank}.{own}"))
+
+
+def forget_candidate(run: str, start: int, label: str) -> None:
+    """The process was no rank, so nothing that it has done is ever undone."""
+    with suspended(), contextlib.suppress(OSError):
+        blobs = glob.glob(os.path.join(glob.escape(run), "files", "kept", f"*.{label}.*"))
+        for path in [path for path, names in _list_candidates(run, start) if names == [label]] + blobs:
+            os.remove(path)
 
 
 def has_prepared() -> bool:

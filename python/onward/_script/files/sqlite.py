@@ -381,7 +381,7 @@ def hook(sqlite3: Any) -> None:
     sqlite3.connect = sqlite3.dbapi2.connect = connect
 
 
-def begin(run_directory: str, rank: int, start: int, noted: Optional[Dict[str, Any]], restores: bool,
+def begin(run_directory: str, rank: str, start: int, noted: Optional[Dict[str, Any]], restores: bool,
           goes_back: bool) -> None:
     log = _Task.log = sqlite_log.Log(run_directory, rank, start)
     _Task.folder = os.path.join(run_directory, "files", str(start), "databases")

@@ -37,7 +37,7 @@ def _decode(pairs: Dict[str, Any]) -> Any:
 
 
 class Log:
-    def __init__(self, run: str, rank: int, start: int) -> None:
+    def __init__(self, run: str, rank: str, start: int) -> None:
         self._folder, self._rank, self.start = os.path.join(run, "script", "databases"), rank, start
         self._descriptor: Optional[int] = None
         self._lock = threading.RLock()

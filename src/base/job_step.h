@@ -1,0 +1,28 @@
+/* job_step.h - the names by which onward's parts know a job step: the processes that the site's
+ * launcher starts for the user's line (doc/developers/job-steps.md). */
+#ifndef BASE_JOB_STEP_H
+#define BASE_JOB_STEP_H
+
+/* Each process of a job step has this variable. It holds the step's folder, RUN/job_step/NUMBER.
+ * The number is that of the incarnation in which the step began. */
+#define JOB_STEP_VARIABLE "ONWARD_JOB_STEP"
+#define JOB_STEP_FOLDER "job_step"
+/* This file is in the step's folder once onward knows the ranks of a training. */
+#define JOB_STEP_TRAINS "trains"
+/* The word behind onward's entry in the command of each Python. */
+#define JOB_STEP_OPTION "--job-step"
+
+/* The launcher sets these for the processes of a job step, and for the members of onward torchrun.
+ */
+#define SCRIPT_ENTRY_VARIABLE "ONWARD_SCRIPT_ENTRY"  /* the path of _site/onward_script.py */
+#define SCRIPT_FILES_VARIABLE "ONWARD_FILES_LIBRARY" /* the path of libonward-files.so */
+#define SCRIPT_DRILL_VARIABLE "ONWARD_SCRIPT_DRILL"  /* the role of the run, and its steps or 0 */
+
+/* The members get the step's number, which is 0 if too few nodes are left for a step. A member
+ * listens at the address, followed by a slash and its rank. */
+#define JOB_STEP_NUMBER_VARIABLE "ONWARD_JOB_STEP_NUMBER"
+#define JOB_STEP_ADDRESS_VARIABLE "ONWARD_MEMBERS_ADDRESS"
+/* This key of the board says that the step of that number has ended with status 0. */
+#define JOB_STEP_ENDED_KEY "job step %lld has ended"
+
+#endif

@@ -1,0 +1,134 @@
+/* verb_job_step.c - onward srun, onward python and onward exec: the user's own line starts the
+ * ranks, and onward finds the training in it (doc/developers/job-steps.md). */
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/job_step.h"
+#include "cli/base/option_list.h"
+#include "cli/base/options.h"
+#include "cli/start/start.h"
+#include "cli/verbs/new_task.h"
+#include "cli/verbs/verb.h"
+#include "launch/batch/batch.h"
+#include "launch/job_step/step_line.h"
+#include "launch/programs/find.h"
+
+/* srun has a --wait of its own. Its --quiet means the same as onward's, so both get it. */
+static const struct argp_option option_table[] = {
+    OPTIONS_FIRST("task checkpoint no-requeue"),
+    OPTIONS_WITHOUT(
+        "steps workers min max spares verify replace recovery hosts hostfile agent wait "
+        "json detach grow give-back by-cpus"),
+    {NULL, 0, NULL, 0, NULL, 0}};
+
+static error_t parse_option(int key, char *text, struct argp_state *state)
+{
+    (void)text;
+    if (key != ARGP_KEY_INIT)
+        return ARGP_ERR_UNKNOWN;
+    state->child_inputs[0] = state->input;
+    return 0;
+}
+
+static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
+
+/* A task is named after its script, which may stand inside of a shell's command. */
+static const char *find_name(const struct site_launcher *launcher, const struct texts *line)
+{
+    static char name[PATH_MAX];
+    uint32_t command = step_line_find_command(launcher, line);
+    for (uint32_t at = command; at < line->count; at++) {
+        const char *word = line->at[at], *end = strstr(word, ".py"), *begin = end;
+        while (begin && begin > word && !strchr(" \t\n\"'", begin[-1]))
+            begin--;
+        if (begin && snprintf(name, sizeof name, "%.*s", (int)(end - begin), begin) > 0)
+            return name;
+    }
+    return line->at[command < line->count ? command : 0];
+}
+
+/* `first` is the line's first word, or NULL if the line follows onward's options. */
+static int run_line(const struct argp *argp, const char *title, const char *row, const char *first,
+                    int argc, char **argv)
+{
+    static struct texts line, arguments;
+    char path[PATH_MAX];
+    struct launch_options launch;
+    struct error error;
+    int own = option_list_count_leading(argp, argc, argv);
+    launch_options_init(&launch);
+    options_parse(argp, title, own, argv, &launch);
+    own += !first && own < argc && !strcmp(argv[own], "--");
+    if (own == argc)
+        options_refuse("%s: expected %s", argv[0], argp->args_doc);
+    if (first)
+        texts_add(&line, "%s", first);
+    if (launch.quiet && !strcmp(row, "srun"))
+        texts_add(&line, "--quiet");
+    for (int i = own; i < argc; i++)
+        texts_add(&line, "%s", argv[i]);
+    static const char *const before[] = {"--gang-restarts", "0", JOB_STEP_OPTION};
+    for (size_t i = 0; i < sizeof before / sizeof *before; i++)
+        texts_add(&arguments, "%s", before[i]);
+    texts_add(&arguments, "%s", row);
+    texts_add(&arguments, "--");
+    for (uint32_t i = 0; i < line.count; i++)
+        texts_add(&arguments, "%s", line.at[i]);
+    if (line.lacks_memory || arguments.lacks_memory)
+        options_refuse("%s: out of memory", argv[0]);
+    if (find_program(line.at[0], path, sizeof path, &error) != ONWARD_OK)
+        options_refuse("%s", error.text);
+    launch.requeues_by_default = true;
+    struct task_record record =
+        new_task(&launch, "torchrun", find_name(site_launcher_find(row), &line));
+    record.arguments = arguments.at;
+    record.argument_count = arguments.count;
+    record.recovery = (char *)"world";
+    record.workers = record.min_workers = 1;
+    int exit_code = start_task(&launch, &record, false);
+    launch_options_clear(&launch);
+    return exit_code;
+}
+
+static int srun_main(int argc, char **argv)
+{
+    static const struct argp argp = {
+        .options = option_table,
+        .parser = parse_option,
+        .args_doc = "[OPTION OF SRUN...] COMMAND [ARGUMENT...]",
+        .doc =
+            "Runs srun with these arguments, and saves the training of PyTorch in its step. After "
+            "a failure or a time limit, the training goes on from where it was.",
+        .children = children};
+    return run_line(&argp, "onward srun", "srun", "srun", argc, argv);
+}
+
+static int python_main(int argc, char **argv)
+{
+    static const struct argp argp = {
+        .options = option_table,
+        .parser = parse_option,
+        .args_doc = "[OPTION OF PYTHON...] SCRIPT [ARGUMENT...]",
+        .doc =
+            "Runs the unchanged SCRIPT on this host, with the processes that it starts, and saves "
+            "its training as onward srun does.",
+        .children = children};
+    return run_line(&argp, "onward python", "exec", argv[0], argc, argv);
+}
+
+static int exec_main(int argc, char **argv)
+{
+    static const struct argp argp = {
+        .options = option_table,
+        .parser = parse_option,
+        .args_doc = "COMMAND [ARGUMENT...]",
+        .doc = "Runs COMMAND on this host, and saves the training in it as onward srun does.",
+        .children = children};
+    return run_line(&argp, "onward exec", "exec", NULL, argc, argv);
+}
+
+const struct verb verb_srun = {
+    "srun", "run a job script's srun line through failures and time limits", srun_main};
+const struct verb verb_python = {"python", "the same for a script on this host", python_main};
+const struct verb verb_exec = {"exec", "the same for any command that starts a script", exec_main};

@@ -1,0 +1,425 @@
+/* job_step.c - see job_step.h. */
+#include "launch/job_step/job_step.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "base/clock.h"
+#include "base/job_step.h"
+#include "launch/follow/event.h"
+#include "launch/job_step/step_start.h"
+#include "store/io/file.h"
+#include "store/rundir/run_file.h"
+#include "store/rundir/script_record.h"
+
+/* The ranks of a first start end their first step together, if all of them train. */
+static const double first_roll_s = 60;
+/* A failed step may have lost a node, or a member may know more. That news is to come first. */
+static const double others_first_s = 1;
+static const double longest_search_pause_s = 30, nothing_found_s = 600;
+
+static const char *run_of(const struct job_step *step)
+{
+    return rundir_path(step->task->settings->rundir);
+}
+
+static void warn_of_unsaved(struct job_step *step, const char *text)
+{
+    struct error error;
+    task_warn(step->task, text);
+    if (script_record_add_unsaved(run_of(step), text, &error) != ONWARD_OK)
+        task_warn(step->task, error.text);
+}
+
+/* A full disk must not end the step. The next start saves the record again. */
+static void save_record(struct job_step *step)
+{
+    struct error error;
+    if (step_record_save(&step->record, run_of(step), step->task->places, &error) != ONWARD_OK)
+        task_warn(step->task, error.text);
+}
+
+int job_step_open(struct job_step *step, struct error *error)
+{
+    const struct job_step_settings *settings = step->settings = step->task->settings->job_step;
+    struct step_record *record = &step->record;
+    if (!settings)
+        return ONWARD_OK;
+    int code = step_record_load(record, run_of(step), step->task->places, error);
+    if (code != ONWARD_OK || (settings->is_resumed && record->line.count > 0))
+        return code;
+    step_record_clear(record);
+    for (uint32_t i = 0; i < settings->line_count; i++)
+        texts_add(&record->line, "%s", settings->line[i]);
+    return record->line.count > 0 && !record->line.lacks_memory
+               ? ONWARD_OK
+               : error_set(error, ONWARD_ERR_INPUT, "the task's record: expected a command");
+}
+
+void job_step_close(struct job_step *step)
+{
+    step_record_clear(&step->record);
+}
+
+/* ---- a start of mpirun ---- */
+
+/* A step whose tasks were not all found may be on any host that was usable at its start. */
+static bool has_lost_node(const struct job_step *step, const bool *is_usable)
+{
+    const struct layout *layout = &step->record.layout;
+    bool is_known = step->start.search.is_complete;
+    for (uint32_t i = 0; i < (is_known ? layout->node_count : step->task->places->count); i++) {
+        uint32_t host = is_known ? layout->nodes[i] : i;
+        if (step->is_usable[host] && !is_usable[host])
+            return true;
+    }
+    return false;
+}
+
+/* Returns false if too few hosts are usable. *is_directed says whether the launcher must be told
+ * the nodes. A job script's first start leaves that choice to the launcher, as without onward. */
+static bool choose_nodes(struct job_step *step, bool *is_directed)
+{
+    const struct places *places = step->task->places;
+    struct layout *layout = &step->record.layout;
+    bool is_own[HOSTS_MAX] = {false}, are_all_usable = true;
+    for (uint32_t host = 0; host < places->count; host++) {
+        is_own[host] = places->list[host].is_local && step->is_usable[host];
+        are_all_usable &= step->is_usable[host];
+    }
+    *is_directed = layout->node_count > 0 && (step->record.line_nodes.count > 0 || !are_all_usable);
+    if (!step->settings->launcher->rank_variable) {
+        layout_take_nodes(layout, is_own, places->count);
+        return layout->node_count == 1;
+    }
+    if (layout->node_count == 0)
+        return are_all_usable || step->start_count == 0;
+    return layout_choose_nodes(layout, step->is_usable, places->count);
+}
+
+static bool export_number(const char *name, int64_t number)
+{
+    char text[32];
+    snprintf(text, sizeof text, "%lld", (long long)number);
+    return setenv(name, text, 1) == 0;
+}
+
+/* The address is new in each start of mpirun, and nobody can guess it. */
+static int export_members(struct job_step *step, bool has_step, struct error *error)
+{
+    unsigned long long token;
+    if (getrandom(&token, sizeof token, 0) != (ssize_t)sizeof token)
+        token = (unsigned long long)clock_ns();
+    snprintf(step->address, sizeof step->address, "onward-rank/%016llx", token);
+    bool is_set = setenv(JOB_STEP_ADDRESS_VARIABLE, step->address, 1) == 0 &&
+                  export_number(JOB_STEP_NUMBER_VARIABLE, has_step ? step->record.number : 0) &&
+                  export_number("ONWARD_FIXED_RANKS", step->seat_count) &&
+                  export_number("ONWARD_MIN_WORKERS", step->seat_count) &&
+                  export_number("ONWARD_MAX_WORKERS", step->seat_count);
+    return is_set ? ONWARD_OK : error_set(error, ONWARD_ERR_MEMORY, "no memory for the members");
+}
+
+/* mpirun places its ranks by the lines of this file. The first line is the controller's. */
+static int write_seats(struct job_step *step, struct error *error)
+{
+    struct file_stream stream;
+    const struct place *places = step->task->places->list;
+    int code = file_join(step->seats_path, sizeof step->seats_path, run_of(step),
+                         JOB_STEP_FOLDER "/seats", error);
+    if (code == ONWARD_OK)
+        code = file_stream_open(&stream, step->seats_path, error);
+    if (code != ONWARD_OK)
+        return code;
+    fprintf(stream.file, "%s\n", places[step->seats[0]].host.name);
+    for (uint32_t rank = 0; rank < step->seat_count; rank++)
+        fprintf(stream.file, "%s\n", places[step->seats[rank]].host.name);
+    return file_stream_finish(code, &stream, error);
+}
+
+static int seat_members(struct job_step *step, bool has_step, struct allotment *allotment,
+                        struct error *error)
+{
+    struct places *places = step->task->places;
+    step->seat_count = layout_seat_members(&step->record.layout, step->is_usable, places->count,
+                                           !has_step, step->seats);
+    for (uint32_t host = 0; host < places->count; host++)
+        places->list[host].share = 0;
+    for (uint32_t rank = 0; rank < step->seat_count; rank++)
+        places->list[step->seats[rank]].share++;
+    allotment->member_count = step->seat_count;
+    allotment->command.seats_file = places->is_alone ? NULL : step->seats_path;
+    int code = rundir_update_task(step->task->settings->rundir, step->seat_count, -1, error);
+    if (code == ONWARD_OK)
+        code = export_members(step, has_step, error);
+    return code == ONWARD_OK && !places->is_alone ? write_seats(step, error) : code;
+}
+
+static void answer_ranks(struct job_step *step)
+{
+    struct step_start *start = &step->start;
+    for (uint32_t rank = 0; rank < start->roll.rank_count; rank++) {
+        if (start->calls[rank].number)
+            keepers_reply(&step->task->keepers, start->calls[rank],
+                          start->is_declined ? NULL : json_string(step->address));
+        start->calls[rank].number = 0;
+    }
+    start->is_answered = !start->is_declined;
+}
+
+int job_step_launch(struct job_step *step, struct allotment *allotment, struct error *error)
+{
+    const struct places *places = step->task->places;
+    bool is_usable[HOSTS_MAX] = {false}, has_step = true, is_directed;
+    if (!step->settings)
+        return ONWARD_OK;
+    for (uint32_t host = 0; host < places->count; host++)
+        is_usable[host] = places->list[host].share > 0;
+    bool has_loss = memcmp(is_usable, step->is_usable, sizeof is_usable) != 0;
+    bool goes_on = step->start.launcher.pid > 0 && !has_lost_node(step, is_usable) &&
+                   (step->wish == JOB_STEP_RESEAT || has_loss);
+    memcpy(step->is_usable, is_usable, sizeof is_usable);
+    step->wish = JOB_STEP_NO_WISH;
+    int code = ONWARD_OK;
+    if (!goes_on && step->start_count > 0 && step->record.layout.rank_count == 0)
+        task_warn(step->task, "no training had been found in the job step, so it begins anew");
+    if (!goes_on && (has_step = choose_nodes(step, &is_directed)))
+        code = step_start_begin(step, is_directed, error);
+    if (!has_step)
+        step_start_end(step, false);
+    if (code == ONWARD_OK)
+        code = seat_members(step, has_step, allotment, error);
+    if (code == ONWARD_OK && goes_on && step->start.roll.is_complete)
+        answer_ranks(step);
+    return code;
+}
+
+/* ---- news of the step ---- */
+
+static void end_incarnation(struct job_step *step, enum job_step_wish wish, const char *reason)
+{
+    if (step->task->supervisor.run.outcome != OUTCOME_NONE)
+        return;
+    step->wish = wish;
+    task_cut_off(step->task, OUTCOME_CUT_OFF, reason);
+}
+
+static void decline(struct job_step *step, const char *reason)
+{
+    char text[VIEWER_LINE_BYTES];
+    snprintf(text, sizeof text, "onward saves nothing of this job step: %.400s", reason);
+    if (!step->start.is_declined)
+        warn_of_unsaved(step, text);
+    step->start.is_declined = true;
+    answer_ranks(step);
+}
+
+static void note_nodes(struct job_step *step)
+{
+    if (step->record.line_nodes.count == 0 && step->start.search.is_complete)
+        step_record_note_line_nodes(&step->record, step->task->places);
+    save_record(step);
+}
+
+void job_step_take_tasks(struct job_step *step, uint32_t host, const json_t *message)
+{
+    struct step_start *start = &step->start;
+    struct layout *layout = &step->record.layout;
+    bool has_tasks[HOSTS_MAX];
+    uint32_t found = 0, count = (uint32_t)event_number(message, "of");
+    if (!step->settings || event_number(message, "job_step") != step->record.number ||
+        start->search.is_complete || count == 0)
+        return;
+    start->search.counts[host] = (uint32_t)event_number(message, "tasks");
+    for (uint32_t i = 0; i < step->task->places->count; i++) {
+        found += start->search.counts[i];
+        has_tasks[i] = start->search.counts[i] > 0;
+    }
+    if (found < count)
+        return;
+    start->search.is_complete = true;
+    layout->task_count = count;
+    uint32_t hosts[LAUNCH_MAX_WORKERS];
+    for (uint32_t rank = 0; rank < layout->rank_count; rank++)
+        hosts[rank] = layout->nodes[layout->ranks[rank].position];
+    layout_take_nodes(layout, has_tasks, step->task->places->count);
+    if (start->roll.is_complete)
+        layout_take_hosts(layout, hosts);
+    for (uint32_t rank = 0; rank < layout->rank_count; rank++) /* The user may have changed -N. */
+        layout->ranks[rank].position %= layout->node_count;
+    note_nodes(step);
+}
+
+static void tell_found(struct job_step *step, const char *program)
+{
+    const struct layout *layout = &step->record.layout;
+    char text[VIEWER_LINE_BYTES];
+    snprintf(text, sizeof text, "onward: found the training %.200s, with %u rank%s on %u node%s",
+             program, layout->rank_count, layout->rank_count == 1 ? "" : "s", layout->node_count,
+             layout->node_count == 1 ? "" : "s");
+    task_say(step->task, "%.400s; its state and files are saved", text);
+}
+
+static void seat_ranks(struct job_step *step)
+{
+    struct error error;
+    uint32_t seats[LAUNCH_MAX_WORKERS];
+    uint32_t count = layout_seat_members(&step->record.layout, step->is_usable,
+                                         step->task->places->count, false, seats);
+    step->start.search.due_s = 0;
+    note_nodes(step);
+    if (step_start_shield(step, &error) != ONWARD_OK)
+        task_warn(step->task, error.text);
+    if (!supervisor_is_running(&step->task->supervisor))
+        return; /* The next start of mpirun answers. */
+    if (count == step->seat_count && !memcmp(seats, step->seats, count * sizeof *seats))
+        answer_ranks(step);
+    else
+        end_incarnation(step, JOB_STEP_RESEAT, "the members move to the ranks");
+}
+
+static void refuse_report(struct job_step *step, enum report_verdict verdict, const char *program)
+{
+    char text[VIEWER_LINE_BYTES];
+    if (verdict == REPORT_UNKNOWN) {
+        snprintf(text, sizeof text,
+                 "%.60s trains, but is none of the %u processes whose state is saved: expected the "
+                 "same program, options and ranks",
+                 program, step->record.layout.rank_count);
+        end_incarnation(step, JOB_STEP_END, text);
+    } else if (step->start.roll.is_complete) {
+        snprintf(text, sizeof text,
+                 "%.100s is a second training in this job step, and is not saved: give it a line "
+                 "of its own",
+                 program);
+        if (!step->start.has_told_nothing)
+            warn_of_unsaved(step, text);
+        step->start.has_told_nothing = true;
+    } else {
+        decline(step, "several of its processes train as the same rank. Give each training a line "
+                      "of its own");
+    }
+}
+
+void job_step_take_report(struct job_step *step, struct keepers_call call, const json_t *message)
+{
+    struct step_start *start = &step->start;
+    struct rank_report report = {.rank = (uint32_t)event_number(message, "rank"),
+                                 .rank_count = (uint32_t)event_number(message, "ranks"),
+                                 .host = call.host};
+    const char *program = event_text(message, "program");
+    bool was_known = step->record.layout.rank_count > 0;
+    if (!step->settings || start->launcher.pid <= 0 ||
+        event_number(message, "job_step") != step->record.number)
+        return; /* The keeper is about to kill the caller. */
+    snprintf(report.name, sizeof report.name, "%s", event_text(message, "name"));
+    snprintf(report.parent, sizeof report.parent, "%s", event_text(message, "parent"));
+    enum report_verdict verdict = start->is_declined
+                                      ? REPORT_CONFLICT
+                                      : roll_call_take(&start->roll, &step->record.layout, &report);
+    if (verdict >= REPORT_CONFLICT) {
+        refuse_report(step, verdict, program);
+        if (verdict != REPORT_UNKNOWN)
+            keepers_reply(&step->task->keepers, call, NULL);
+        return;
+    }
+    start->calls[report.rank] = call;
+    start->first_report_s = start->first_report_s > 0 ? start->first_report_s : clock_now_s();
+    if (report.rank == 0)
+        snprintf(step->record.python, sizeof step->record.python, "%s",
+                 event_text(message, "python"));
+    if (verdict == REPORT_IS_LAST && !was_known)
+        tell_found(step, program);
+    if (verdict == REPORT_IS_LAST)
+        seat_ranks(step);
+    else if (start->is_answered)
+        answer_ranks(step);
+}
+
+static void look_at_roll(struct job_step *step, double now_s)
+{
+    struct step_start *start = &step->start;
+    char text[VIEWER_LINE_BYTES];
+    bool is_known = step->record.layout.rank_count > 0;
+    double limit_s = is_known ? step->task->settings->start_s : first_roll_s;
+    if (!is_known && !start->has_told_nothing && !start->is_declined &&
+        now_s > start->begun_s + nothing_found_s) {
+        task_warn(step->task, "nothing is saved so far: no training of PyTorch in the job step has "
+                              "ended its first step");
+        start->has_told_nothing = true;
+    }
+    if (start->roll.is_complete || start->is_declined || start->first_report_s == 0 ||
+        now_s < start->first_report_s + limit_s)
+        return;
+    snprintf(text, sizeof text, "only %u of its %u ranks have %s within %g s", start->roll.reports,
+             start->roll.rank_count, is_known ? "started" : "ended a training step", limit_s);
+    if (is_known)
+        end_incarnation(step, JOB_STEP_NO_WISH, text);
+    else
+        decline(step, text);
+}
+
+static void look_at_end(struct job_step *step, double now_s)
+{
+    struct step_start *start = &step->start;
+    char text[VIEWER_LINE_BYTES], how[64];
+    start->ended_s = start->ended_s > 0 ? start->ended_s : now_s;
+    step->exit_status = child_exit_code(start->launcher.status);
+    bool may_have_run = start->ended_s > start->begun_s + others_first_s;
+    if (start->is_concluded ||
+        (step->exit_status != 0 && may_have_run && now_s < start->ended_s + others_first_s))
+        return;
+    start->is_concluded = true;
+    if (step->exit_status == 0) {
+        snprintf(text, sizeof text, JOB_STEP_ENDED_KEY, (long long)step->record.number);
+        board_set(&step->task->board, text, json_string("yes"));
+        return;
+    }
+    child_describe(&start->launcher, how, sizeof how);
+    snprintf(text, sizeof text, "%.60s has ended with %s", step->record.line.at[0], how);
+    bool may_go_on = step->record.layout.rank_count > 0 || step->task->supervisor.stop.is_asked;
+    end_incarnation(step, may_go_on ? JOB_STEP_NO_WISH : JOB_STEP_END, text);
+}
+
+void job_step_look(struct job_step *step)
+{
+    struct step_start *start = &step->start;
+    double now_s = clock_now_s();
+    if (!step->settings || start->launcher.pid <= 0)
+        return;
+    if (child_await(&start->launcher, 0)) {
+        look_at_end(step, now_s);
+        return;
+    }
+    look_at_roll(step, now_s);
+    if (now_s < start->search.due_s)
+        return;
+    step_start_search(step); /* The keepers also learn from this which step runs. */
+    start->search.due_s = start->search.is_complete ? INFINITY : now_s + start->search.pause_s;
+    if (start->search.pause_s < longest_search_pause_s)
+        start->search.pause_s *= 1.5;
+}
+
+/* ---- the end ---- */
+
+void job_step_interrupt(struct job_step *step)
+{
+    if (step->settings && (step->start.is_answered || step->start.launcher.ended))
+        step_start_end(step, false);
+}
+
+void job_step_conclude(struct job_step *step)
+{
+    struct supervise_result *result = step->task->result;
+    if (!step->settings)
+        return;
+    step_start_end(step, step->record.layout.rank_count == 0);
+    if (step->start_count > 0 && step->record.layout.rank_count == 0 && !step->start.is_declined &&
+        step->exit_status == 0)
+        warn_of_unsaved(step, "no training of PyTorch was found in the job step, so onward has "
+                              "saved nothing");
+    if (strcmp(result->state, "failed") != 0)
+        return;
+    result->program_status = step->exit_status ? step->exit_status : result->program_status;
+    result->exit_code = result->program_status ? result->program_status : result->exit_code;
+}

@@ -1,0 +1,35 @@
+/* site_launcher.c - see site_launcher.h. */
+#include "launch/job_step/site_launcher.h"
+
+#include <signal.h>
+#include <stddef.h>
+#include <string.h>
+
+#define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static const struct site_launcher launchers[] = {
+    /* The step on a lost node keeps its resources until Slurm has marked the node down, so the next
+     * one must overlap it. A killed srun leaves a child behind, which cancels the step. */
+    {.name = "srun",
+     .rank_variable = "SLURM_PROCID",
+     .size_variable = "SLURM_STEP_NUM_TASKS",
+     .nodes_options = LIST("--nodelist", "-w"),
+     .node_count_option = "--nodes",
+     .task_count_option = "--ntasks",
+     .node_variables = LIST("SLURM_JOB_NODELIST", "SLURM_NODELIST"),
+     .again_options = LIST("--overlap", "--open-mode=append"),
+     .export_option = "--export",
+     .export_variable = "SLURM_EXPORT_ENV",
+     .flags = LIST("-l", "--label", "-u", "--unbuffered", "-K", "--kill-on-bad-exit", "-v",
+                   "--verbose", "--exact", "--exclusive", "--overlap", "--no-kill"),
+     .end_signal = SIGKILL},
+    {.name = "exec", .end_signal = SIGKILL},
+};
+
+const struct site_launcher *site_launcher_find(const char *name)
+{
+    for (size_t i = 0; name && i < sizeof launchers / sizeof *launchers; i++)
+        if (!strcmp(launchers[i].name, name))
+            return &launchers[i];
+    return NULL;
+}

@@ -1,0 +1,207 @@
+/* step_start.c - see step_start.h. */
+#include "launch/job_step/step_start.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/job_step.h"
+#include "base/keeper_call.h"
+#include "base/sandbox.h"
+#include "host/setup/stored_input.h"
+#include "launch/job_step/step_environment.h"
+#include "launch/job_step/step_line.h"
+#include "store/io/file.h"
+#include "store/rundir/run_file.h"
+#include "store/rundir/rundir_completion.h"
+
+enum { GRACE_TURN_MS = 20 };
+static const double first_search_s = 0.2, exit_limit_s = 5;
+
+static int name_folder(const struct job_step *step, int64_t number, char path[PATH_MAX],
+                       struct error *error)
+{
+    char name[64];
+    snprintf(name, sizeof name, JOB_STEP_FOLDER "/%lld", (long long)number);
+    return file_join(path, PATH_MAX, rundir_path(step->task->settings->rundir), name, error);
+}
+
+int step_start_shield(const struct job_step *step, struct error *error)
+{
+    char path[PATH_MAX];
+    int code = file_join(path, sizeof path, step->start.folder, JOB_STEP_TRAINS, error);
+    return code == ONWARD_OK ? file_replace_unsynced(path, "", 0, NULL, error) : code;
+}
+
+/* The plan is all that a Python needs to know of the task (python/onward/_script/job_step.py). */
+static int write_plan(const struct job_step *step, int64_t previous, struct error *error)
+{
+    char address[64];
+    const struct task *task = step->task;
+    const struct layout *layout = &step->record.layout;
+    json_t *keepers = json_array(), *ranks = json_array();
+    for (uint32_t host = 0; host < task->places->count; host++)
+        if (task->keepers.links[host] && snprintf(address, sizeof address, CHANNEL_ADDRESS,
+                                                  task->keepers.links[host]->token) > 0)
+            json_array_append_new(keepers, json_string(address));
+    for (uint32_t rank = 0; rank < layout->rank_count; rank++)
+        json_array_append_new(ranks, json_string(layout->ranks[rank].name));
+    json_t *plan = json_pack(
+        "{s:I, s:I, s:o, s:o, s:s?, s:s?, s:s?, s:I}", "number", (json_int_t)step->record.number,
+        "previous", (json_int_t)previous, "keepers", keepers, "ranks", ranks, "rank_variable",
+        step->settings->launcher->rank_variable, "size_variable",
+        step->settings->launcher->size_variable, "drill", getenv(SCRIPT_DRILL_VARIABLE), "rewound",
+        (json_int_t)rundir_read_rewind_at(rundir_path(task->settings->rundir)));
+    int code = run_file_save(step->start.folder, "plan.json", plan, error);
+    return code == ONWARD_OK && layout->rank_count > 0 ? step_start_shield(step, error) : code;
+}
+
+static int make_folder(struct job_step *step, struct error *error)
+{
+    char old[PATH_MAX];
+    int64_t previous = step->record.number;
+    if (previous > 0 && name_folder(step, previous, old, NULL) == ONWARD_OK)
+        file_remove_tree(old);
+    step->record.number = step->task->incarnation;
+    int code = name_folder(step, step->record.number, step->start.folder, error);
+    if (code == ONWARD_OK)
+        code = file_make_directories(step->start.folder, error);
+    if (code == ONWARD_OK)
+        code = write_plan(step, previous, error);
+    return code == ONWARD_OK
+               ? step_record_save(&step->record, rundir_path(step->task->settings->rundir),
+                                  step->task->places, error)
+               : code;
+}
+
+/* Returns the step's nodes with commas, and with `all` the spares behind them. NULL: no memory. */
+static char *list_nodes(const struct job_step *step, bool all)
+{
+    const struct layout *layout = &step->record.layout;
+    const struct places *places = step->task->places;
+    bool is_listed[HOSTS_MAX] = {false};
+    size_t bytes = 1 + (size_t)places->count * HOSTS_NAME_BYTES;
+    char *text = malloc(bytes);
+    if (!text)
+        return NULL;
+    struct words words = words_start(text, bytes);
+    for (uint32_t i = 0; i < layout->node_count + (all ? places->count : 0); i++) {
+        uint32_t host = i < layout->node_count ? layout->nodes[i] : i - layout->node_count;
+        if (step->is_usable[host] && !is_listed[host])
+            words_add(&words, "%s%s", words.used ? "," : "", places->list[host].host.name);
+        is_listed[host] = true;
+    }
+    return text;
+}
+
+static void tell_renames(struct job_step *step, const struct texts *renames)
+{
+    const char *pair = renames->at[0];
+    task_say(step->task, "onward: the line and its variables now name %s in the place of %.*s%s",
+             strchr(pair, '=') + 1, (int)strcspn(pair, "="), pair,
+             step->record.layout.node_count > 1 ? ", and so for each node that has moved" : "");
+}
+
+static bool build_line(struct job_step *step, bool is_directed, struct step_line *line)
+{
+    const struct job_step_settings *settings = step->settings;
+    const struct succession *succession = &step->task->settings->succession;
+    struct texts environment = step_environment_get(), renames = {.at = NULL};
+    char *nodes = is_directed ? list_nodes(step, false) : NULL;
+    char *healthy_nodes = is_directed ? list_nodes(step, true) : NULL;
+    if (is_directed)
+        renames = step_record_list_renames(&step->record, step->task->places);
+    if (getenv(SANDBOX_VARIABLE))
+        texts_set(&environment, SANDBOX_VARIABLE, "%s", getenv(SANDBOX_VARIABLE));
+    struct step_line_plan plan = {.launcher = settings->launcher,
+                                  .line = &step->record.line,
+                                  .environment = &environment,
+                                  .is_again = step->start_count > 0 || settings->is_resumed,
+                                  .nodes = healthy_nodes ? nodes : NULL,
+                                  .healthy_nodes = healthy_nodes,
+                                  .node_count = step->record.layout.node_count,
+                                  .task_count = step->record.layout.task_count,
+                                  .renames = &renames,
+                                  .renames_variables =
+                                      !settings->is_resumed || succession->won.term > 0,
+                                  .folder = step->start.folder,
+                                  .entry = settings->entry,
+                                  .entry_library = settings->entry_library,
+                                  .files_library = settings->files_library};
+    bool is_built = step_line_build(&plan, line) && !environment.lacks_memory &&
+                    !renames.lacks_memory && is_directed == (plan.nodes != NULL);
+    if (is_built && line->is_renamed)
+        tell_renames(step, &renames);
+    texts_clear(&environment);
+    texts_clear(&renames);
+    free(nodes);
+    free(healthy_nodes);
+    return is_built;
+}
+
+/* The launcher has onward's own streams and process group, as it would have those of the shell. */
+int step_start_begin(struct job_step *step, bool is_directed, struct error *error)
+{
+    struct step_line line = {.is_renamed = false};
+    struct step_start *start = &step->start;
+    step_start_end(step, false); /* A launcher before this one may have left a step. */
+    memset(start, 0, sizeof *start);
+    int code = make_folder(step, error);
+    if (code == ONWARD_OK && !build_line(step, is_directed, &line))
+        code = error_set(error, ONWARD_ERR_MEMORY, "no memory for the line of the job step");
+    struct child_plan plan = {.arguments = line.words.at,
+                              .environment = line.environment.at,
+                              .input = CHILD_INHERIT,
+                              .output = CHILD_INHERIT,
+                              .error_output = CHILD_INHERIT,
+                              .same_group = true,
+                              .keeps_ignored_signals = true};
+    if (code == ONWARD_OK)
+        code = stored_input_launch(&start->launcher, plan, getenv(INPUT_VARIABLE), error);
+    step_line_clear(&line);
+    if (code != ONWARD_OK)
+        return code;
+    child_spare(start->launcher.pid);
+    step->start_count++;
+    step->exit_status = 0;
+    start->begun_s = clock_now_s();
+    start->search.pause_s = first_search_s;
+    start->search.due_s = start->begun_s + first_search_s;
+    start->search.is_complete = !step->settings->launcher->rank_variable;
+    return ONWARD_OK;
+}
+
+static void order(struct job_step *step, const char *action)
+{
+    const struct site_launcher *launcher = step->settings->launcher;
+    keepers_tell_all(&step->task->keepers,
+                     json_pack("{s:s, s:s, s:I, s:s?, s:s?}", "order", "job_step", "action", action,
+                               "number", (json_int_t)step->record.number, "rank_variable",
+                               launcher->rank_variable, "size_variable", launcher->size_variable));
+}
+
+void step_start_search(struct job_step *step)
+{
+    order(step, "search");
+}
+
+/* The launcher goes first, since it would report each process that the keepers kill. */
+void step_start_end(struct job_step *step, bool with_grace)
+{
+    struct child *launcher = &step->start.launcher;
+    double end_s = clock_now_s() + (with_grace ? step->task->settings->grace_s : 0);
+    if (launcher->pid > 0 && with_grace)
+        order(step, "terminate");
+    while (launcher->pid > 0 && !child_await(launcher, 0) && clock_now_s() < end_s)
+        keepers_wait(&step->task->keepers, NULL, 0, GRACE_TURN_MS);
+    if (launcher->pid > 0 && !launcher->ended)
+        kill(launcher->pid, step->settings->launcher->end_signal);
+    if (step->record.number > 0)
+        order(step, "kill");
+    if (launcher->pid > 0) {
+        child_finish(launcher, exit_limit_s);
+        child_close(launcher);
+    }
+    launcher->pid = 0;
+}

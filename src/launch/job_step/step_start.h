@@ -1,0 +1,16 @@
+/* step_start.h - starts and ends the site's launcher, for job_step.c. */
+#ifndef LAUNCH_STEP_START_H
+#define LAUNCH_STEP_START_H
+
+#include "launch/job_step/job_step.h"
+
+/* Starts the user's line, on the layout's nodes if `is_directed`. */
+int step_start_begin(struct job_step *step, bool is_directed, struct error *error);
+/* Lets the processes of the step outlive the batch system's signals (src/entry). */
+int step_start_shield(const struct job_step *step, struct error *error);
+/* Kills the step on all hosts. With grace its processes first get SIGTERM, and time to exit. */
+void step_start_end(struct job_step *step, bool with_grace);
+/* Asks the keepers how many of the launcher's tasks run on their hosts. */
+void step_start_search(struct job_step *step);
+
+#endif
