@@ -30,6 +30,7 @@ python_files = \
 	python/onward/_runtime/detour.py \
 	python/onward/_runtime/evidence.py \
 	python/onward/_runtime/failure.py \
+	python/onward/_runtime/free_memory.py \
 	python/onward/_runtime/injected.py \
 	python/onward/_runtime/library.py \
 	python/onward/_runtime/local_rank.py \
@@ -86,6 +87,7 @@ python_files = \
 	python/onward/_script/saving.py \
 	python/onward/_script/signals.py \
 	python/onward/_script/snapshot.py \
+	python/onward/_script/spill.py \
 	python/onward/_script/start.py \
 	python/onward/_script/state.py \
 	python/onward/_script/steps.py \

@@ -20,6 +20,8 @@ libbase_la_SOURCES = \
 	src/base/heart.h \
 	src/base/inject.c \
 	src/base/inject.h \
+	src/base/idle.c \
+	src/base/idle.h \
 	src/base/job_step.h \
 	src/base/keeper_call.c \
 	src/base/keeper_call.h \

@@ -12,12 +12,13 @@
 struct version {
     /* The group's line in /proc/self/cgroup has this text after the hierarchy number. */
     const char *line;
-    const char *mount, *limit, *usage, *inactive, *active;
+    const char *mount, *limit, *usage, *inactive, *active, *private, *shared;
 };
 static const struct version versions[] = {
     {":memory:", "/sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes",
-     "total_inactive_file", "total_active_file"},
-    {"::", "/sys/fs/cgroup", "memory.max", "memory.current", "inactive_file", "active_file"},
+     "total_inactive_file", "total_active_file", "total_rss", "total_shmem"},
+    {"::", "/sys/fs/cgroup", "memory.max", "memory.current", "inactive_file", "active_file", "anon",
+     "shmem"},
 };
 
 /* Reads the number after `name` at the start of a line; "" reads the file's first number. Returns
@@ -44,56 +45,86 @@ static bool read_of_group(const char *group, const char *file, const char *name,
     return read_number(path, name, number);
 }
 
-static uint64_t room_of_group(const struct version *version, const char *group)
+static void look_at_group(const struct version *version, const char *group, uint64_t host_bytes,
+                          struct memory_use *use)
 {
     uint64_t limit, usage, inactive = 0, active = 0;
-    if (!read_of_group(group, version->limit, "", &limit) ||
+    if (!read_of_group(group, version->limit, "", &limit) || limit / 2 > host_bytes ||
         !read_of_group(group, version->usage, "", &usage))
-        return UINT64_MAX;
+        return;
     read_of_group(group, "memory.stat", version->inactive, &inactive);
     read_of_group(group, "memory.stat", version->active, &active);
     uint64_t taken = usage > inactive + active ? usage - inactive - active : 0;
-    return limit > taken ? limit - taken : 0;
+    uint64_t room = limit > taken ? limit - taken : 0;
+    use->available_bytes = room < use->available_bytes ? room : use->available_bytes;
+    if (limit > use->limit_bytes)
+        return;
+    *use = (struct memory_use){.available_bytes = use->available_bytes, .limit_bytes = limit};
+    read_of_group(group, "memory.stat", version->private, &use->private_bytes);
+    read_of_group(group, "memory.stat", version->shared, &use->shared_bytes);
 }
 
 /* The limits of all ancestor groups apply too. */
-static uint64_t room_of_groups(const char *root, const struct version *version, const char *own)
+static void look_at_groups(const char *root, const struct version *version, const char *own,
+                           uint64_t host_bytes, struct memory_use *use)
 {
     char group[PATH_MAX];
-    uint64_t room = UINT64_MAX;
     int length = snprintf(group, sizeof group, "%s%s%s", root, version->mount, own);
     size_t mount_length = strlen(root) + strlen(version->mount);
     if (length < 0 || (size_t)length >= sizeof group)
-        return room;
+        return;
     for (char *end = group + length; end; end = strrchr(group + mount_length, '/')) {
         *end = '\0';
-        uint64_t here = room_of_group(version, group);
-        room = here < room ? here : room;
+        look_at_group(version, group, host_bytes, use);
     }
-    return room;
 }
 
-uint64_t memory_available_bytes(const char *root)
+static uint64_t read_of_host(const char *root, const char *name, uint64_t otherwise)
 {
-    char path[PATH_MAX], line[PATH_MAX];
-    uint64_t kilobytes, room = UINT64_MAX;
+    char path[PATH_MAX];
+    uint64_t kilobytes;
     snprintf(path, sizeof path, "%s/proc/meminfo", root);
-    if (read_number(path, "MemAvailable", &kilobytes))
-        room = kilobytes * 1024;
+    return read_number(path, name, &kilobytes) ? kilobytes * 1024 : otherwise;
+}
+
+static FILE *open_groups(const char *root, pid_t pid)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/proc/%ld/cgroup", root, (long)pid);
+    FILE *file = pid > 0 ? fopen(path, "re") : NULL;
     snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
-    FILE *file = fopen(path, "re");
+    return file ? file : fopen(path, "re");
+}
+
+struct memory_use memory_look(const char *root, pid_t pid)
+{
+    char line[PATH_MAX];
+    uint64_t host_bytes = read_of_host(root, "MemTotal", UINT64_MAX);
+    struct memory_use use = {read_of_host(root, "MemAvailable", UINT64_MAX), host_bytes,
+                             read_of_host(root, "AnonPages", 0), read_of_host(root, "Shmem", 0)};
+    FILE *file = open_groups(root, pid);
     while (file && fgets(line, sizeof line, file)) {
         line[strcspn(line, "\n")] = '\0';
         const char *name = line + strspn(line, "0123456789");
         for (size_t i = 0; i < sizeof versions / sizeof *versions; i++) {
             size_t length = strlen(versions[i].line);
-            if (strncmp(name, versions[i].line, length) != 0)
-                continue;
-            uint64_t here = room_of_groups(root, &versions[i], name + length);
-            room = here < room ? here : room;
+            if (strncmp(name, versions[i].line, length) == 0)
+                look_at_groups(root, &versions[i], name + length, host_bytes, &use);
         }
     }
     if (file)
         fclose(file);
-    return room;
+    return use;
+}
+
+uint64_t memory_available_bytes(const char *root)
+{
+    return memory_look(root, 0).available_bytes;
+}
+
+uint64_t memory_count_kills(void)
+{
+    uint64_t count = 0;
+    read_number("/proc/vmstat", "oom_kill", &count);
+    return count;
 }

@@ -50,3 +50,17 @@ bool cadence_judge(struct cadence *cadence, const struct cadence_sample *sample)
     cadence->credit_ns = credit_ns > 0 ? credit_ns : 0;
     return false;
 }
+
+int64_t cadence_interval_ns(const struct cadence_costs *costs)
+{
+    double cores = costs->idle_cores > 1      ? 0.5
+                   : costs->idle_cores > 0.02 ? costs->idle_cores / 2
+                                              : 0.01;
+    const int64_t limits_ns[] = {100 * costs->standstill_ns,
+                                 (int64_t)((double)costs->processor_ns / cores),
+                                 2 * costs->transfer_ns};
+    int64_t interval_ns = 0;
+    for (size_t i = 0; i < sizeof limits_ns / sizeof *limits_ns; i++)
+        interval_ns = limits_ns[i] > interval_ns ? limits_ns[i] : interval_ns;
+    return interval_ns;
+}

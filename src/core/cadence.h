@@ -42,4 +42,19 @@ struct cadence cadence_begin(int64_t failures);
  * then ask again; the cadence is unchanged in that case. */
 bool cadence_judge(struct cadence *cadence, const struct cadence_sample *sample);
 
+/* What one copy of a script's state costs one rank. */
+struct cadence_costs {
+    int64_t standstill_ns; /* The training waits. */
+    int64_t processor_ns;  /* in the background: checksums, sending and receiving */
+    int64_t transfer_ns;   /* The network carries the copy. */
+    double idle_cores;     /* the rank's share of the cores that the training leaves idle */
+};
+
+/* Returns the shortest time between two copies that keeps three limits:
+ *
+ *     the standstill   1 % of the time
+ *     the processor    half of the idle cores, but at least 1 % and at most half of one core
+ *     the transfer     half of the time */
+int64_t cadence_interval_ns(const struct cadence_costs *costs);
+
 #endif

@@ -4,6 +4,8 @@ libcore_la_SOURCES = \
 	src/core/blame.h \
 	src/core/cadence.c \
 	src/core/cadence.h \
+	src/core/storage.c \
+	src/core/storage.h \
 	src/core/controller.c \
 	src/core/controller.h \
 	src/core/controller_change.c \

@@ -9,3 +9,10 @@ void clean_copies(const struct rundir *rundir, const char *task, const char *dir
     if (rundir_number(rundir, &place.run, NULL) == ONWARD_OK)
         saved_clear(&place, SAVED_ON_HOST);
 }
+
+void clean_snapshots(const struct rundir *rundir, const char *task, const char *directory)
+{
+    struct saved_place place = {.directory = directory, .task = task};
+    if (rundir_number(rundir, &place.run, NULL) == ONWARD_OK)
+        saved_clear(&place, SAVED_SNAPSHOT);
+}

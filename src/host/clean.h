@@ -7,5 +7,7 @@
 /* Call this only when no member can need the copies any more. directory holds the node-local
  * files. */
 void clean_copies(const struct rundir *rundir, const char *task, const char *directory);
+/* Removes only the files that scripts write their snapshots into. The copies stay. */
+void clean_snapshots(const struct rundir *rundir, const char *task, const char *directory);
 
 #endif

@@ -140,7 +140,8 @@ static int read_arrays(struct onward *ow, int64_t step)
 static int read_state(struct onward *ow, const struct pass *pass)
 {
     if (own_state_is_used(ow))
-        return own_state_read_checkpoint(ow, pass->opening.step, (uint32_t)pass->lineup_rank);
+        return own_state_read_checkpoint(ow, pass->opening.step, (uint32_t)pass->lineup_rank,
+                                         seats_count_workers(&pass->seats, ow->host));
     return ow->kept ? kept_read_checkpoint(ow, pass->opening.step, (uint32_t)pass->lineup_rank,
                                            pass->opening.size)
                     : read_arrays(ow, pass->opening.step);

@@ -12,6 +12,7 @@ import runpy
 import signal
 import socket
 import sys
+import tempfile
 import traceback
 import types
 
@@ -19,7 +20,7 @@ import pytest
 import torch._dynamo  # noqa: F401  (The first optimizer would import it in each fork.)
 
 from onward._runtime.wire import HEAD
-from onward._script import entry, files, member, rewriting
+from onward._script import entry, files, member, rewriting, snapshot
 
 SHAPES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "shapes.py")
 _addresses = (f"onward-test/{os.getpid()}/{number}" for number in itertools.count())
@@ -114,11 +115,11 @@ class Task:
             listener.listen()
             listener.settimeout(600)
             child = _fork(self.work, variables, work)
-            with listener.accept()[0] as connection:
+            with listener.accept()[0] as connection, tempfile.TemporaryFile() as spill:
                 socket.send_fds(
                     connection,
-                    [HEAD.pack(member.WELCOME, 1, step, 0, 0) + json.dumps(facts).encode()],
-                    [memory],
+                    [HEAD.pack(member.WELCOME, member.VERSION, step, 0, 0) + json.dumps(facts).encode()],
+                    [spill.fileno(), memory] if step else [spill.fileno()],
                 )
                 outcome = self._serve(connection, memory, saves, stop)
         os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT)
@@ -135,7 +136,9 @@ class Task:
             if kind == member.STEP:
                 outcome.steps.append(step)
                 verdict = member.SAVE if code and (saves(step) or step == stop) else member.GO
-                connection.send(HEAD.pack(verdict, 0, step, verdict == member.GO or step == stop, 0))
+                head = HEAD.pack(verdict, 0, step, verdict == member.GO or step == stop, 0)
+                socket.send_fds(connection, [head + snapshot.TARGET.pack(0, 1 << 40, 0, 0)],
+                                [memory, memory] if verdict == member.SAVE else [])  # It reads no roles.
             elif kind == member.SAVED and code:
                 size = int.from_bytes(os.pread(memory, 8, 16), "little")
                 self.snapshots[step] = os.pread(memory, size, 0)

@@ -6,7 +6,7 @@ import socket
 import pytest
 
 from onward._runtime.wire import HEAD
-from onward._script import member
+from onward._script import member, snapshot
 
 
 @pytest.fixture
@@ -21,7 +21,7 @@ def ends():
         script = thread.submit(member.Member, address)
         with listener.accept()[0] as connection:
             connection.settimeout(600)
-            socket.send_fds(connection, [HEAD.pack(member.WELCOME, 1, 0, 0, 0) + b"{}"], [0])
+            socket.send_fds(connection, [HEAD.pack(member.WELCOME, member.VERSION, 0, 0, 0) + b"{}"], [0])
             yield script.result(), connection, thread
 
 
@@ -31,9 +31,14 @@ def receive(connection):
     return kind, step, bool(code)
 
 
+def ask_to_save(connection, step, runs_ahead=False):
+    head = HEAD.pack(member.SAVE, runs_ahead, step, 0, 0)
+    socket.send_fds(connection, [head + bytes(snapshot.TARGET.size)], [0, 0])
+
+
 def test_a_script_runs_ahead_of_a_long_copy_and_saves_again_afterwards(ends):
     script, connection, thread = ends
-    connection.send(HEAD.pack(member.SAVE, 1, 1, 0, 0))
+    ask_to_save(connection, 1, runs_ahead=True)
     assert [script.end_step(step, 0, True, None)[0] for step in (1, 2, 3)] == [member.SAVE, *[member.GO] * 2]
     assert [receive(connection) for _ in range(3)] == [(member.STEP, step, step == 1) for step in (1, 2, 3)]
 
@@ -42,5 +47,5 @@ def test_a_script_runs_ahead_of_a_long_copy_and_saves_again_afterwards(ends):
     assert not concurrent.futures.wait([fourth], 0.2).done
     connection.send(HEAD.pack(member.GO, 0, 3, 0, 0))
     assert receive(connection) == (member.STEP, 4, True)
-    connection.send(HEAD.pack(member.SAVE, 0, 4, 0, 0))
+    ask_to_save(connection, 4)
     assert fourth.result() == (member.SAVE, False)

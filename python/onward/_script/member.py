@@ -1,4 +1,5 @@
 """The script's end of the socket to its member. src/apps/torchrun/protocol.h describes the messages."""
+import contextlib
 import json
 import os
 import re
@@ -8,14 +9,16 @@ import struct
 import sys
 import time
 import traceback
-from typing import Any, Dict, NoReturn, Optional, Tuple
+from typing import Any, Dict, Iterator, List, NoReturn, Optional, Tuple
 
 from .._runtime.wire import HEAD
+from .snapshot import TARGET, Target
 
-_VERSION = 1
+VERSION = 2
 WELCOME, GO, SAVE, WITNESS = 1, 2, 3, 4
 ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED, ENDS = range(16, 27)
 IN_NEW_STEP, IN_REPEATED_SETUP, IN_RESTORE = range(3)  # where a script fails
+SAVED_NOTHING, SAVED_STATE, SAVED_TABLE = range(3)
 _TEXT_BYTES = 960
 
 # A member may be held up by a slow disk, or by a rank that needs this one first.
@@ -31,7 +34,8 @@ class Member:
         self._socket.close()
         self._poll = select.poll()
         self.facts: Dict[str, Any] = {}
-        self.restored_step, self.snapshot_descriptor, self.stage = 0, -1, IN_NEW_STEP
+        self.restored_step, self.spill_descriptor, self.stage = 0, -1, IN_NEW_STEP
+        self._target: Optional[Target] = None
         self._unanswered: Optional[int] = None
         self._is_writing = False  # The member is busy with a copy that takes longer than a step.
 
@@ -40,17 +44,16 @@ class Member:
             new.connect("\0" + address)
             self._socket = socket.socket(fileno=new.detach())
         self._socket.settimeout(_WELCOME_S)
-        data, descriptors, _, _ = socket.recv_fds(self._socket, 4096, 1)
+        data, descriptors = self._receive(4)
         if not data:
             self.lose()
-        kind, version, self.restored_step, _, _ = HEAD.unpack_from(data) if data else (0, 0, 0, 0, 0)
-        if (kind, version) != (WELCOME, _VERSION):
+        kind, version, self.restored_step, self.part_offset, _ = HEAD.unpack_from(data or bytes(HEAD.size))
+        if (kind, version) != (WELCOME, VERSION):
             raise SystemExit(f"onward: {os.path.dirname(__file__)} is not of the release of onward-torchrun")
         self._socket.settimeout(None)
         self._poll.register(self._socket, select.POLLIN)
         self.facts.update(json.loads(data[HEAD.size:]))
-        self.snapshot_descriptor = descriptors[0]
-        os.set_inheritable(descriptors[0], False)
+        self.spill_descriptor, *self.part_descriptors = descriptors
         self.stage = IN_REPEATED_SETUP if self.restored_step else IN_NEW_STEP
 
     @property
@@ -70,6 +73,23 @@ class Member:
 
     def end(self, exit_status: int) -> None:
         """The script has ended. Its runner tells the member."""
+
+    def _receive(self, most_descriptors: int) -> Tuple[bytes, List[int]]:
+        data, descriptors, _, _ = socket.recv_fds(self._socket, 4096, most_descriptors)
+        for each in descriptors:
+            os.set_inheritable(each, False)
+        return data, descriptors
+
+    @contextlib.contextmanager
+    def target(self) -> Iterator[Target]:
+        """Gives the files of the newest SAVE, and closes them afterwards."""
+        target, self._target = self._target, None
+        assert target
+        try:
+            yield target
+        finally:
+            os.close(target.descriptor)
+            os.close(target.roles_descriptor)
 
     def send(self, kind: int, a: int = 0, b: int = 0, code: int = 0, data: bytes = b"") -> None:
         try:
@@ -100,10 +120,16 @@ class Member:
         end_s = time.monotonic() + limit_s
         while self._socket.fileno() >= 0 and self._poll.poll(max(0.0, end_s - time.monotonic()) * 1000):
             try:
-                kind, code, answered, flag, _ = HEAD.unpack_from(self._socket.recv(HEAD.size))
+                data, descriptors = self._receive(2)
+                kind, code, answered, flag, _ = HEAD.unpack_from(data)
             except (OSError, struct.error):
                 self.lose()
                 break
+            if kind == SAVE and answered == step != self._unanswered and len(descriptors) == 2:
+                self._target = Target(*TARGET.unpack_from(data, HEAD.size), *descriptors)
+            else:
+                for each in descriptors:
+                    os.close(each)
             if answered == step:
                 self._is_writing = bool(code)
                 return kind, bool(flag)
@@ -121,6 +147,9 @@ class Member:
         self.send(STEP, step, place, can_save and not lags, b"" if loss is None else struct.pack("d", loss))
         answer = None if lags else self._await_answer(step, _ANSWER_S)
         self._unanswered = None if answer else step
+        if answer and answer[0] == SAVE and not self._target:  # The script has no descriptor left.
+            self.send(SAVED, step)
+            return GO, False
         if not answer and not lags:
             self.send(SAVED, step)
         return answer or (GO, False)

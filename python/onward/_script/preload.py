@@ -26,6 +26,8 @@ import time
 import warnings
 from typing import Any, Callable, Dict, List, NoReturn, Optional, Set
 
+from .._ranks.imports import after_import
+from .._runtime import free_memory
 from .._variables.ownership import is_own_file
 from . import files, rewriting
 
@@ -39,6 +41,7 @@ _NATIVE = ("OMP_", "MKL_", "OPENBLAS_", "KMP_", "GOMP_", "ATEN_", "TORCH_", "PYT
            "LD_PRELOAD")
 _OWN_HASH_SEED = "20261"
 _ANSWER_S, _LOOK_S, _MOST_TRIES = 600.0, 1.0, 16
+_NEEDED_BYTES = 768 << 20  # The libraries of a large training take about so much.
 _PLAN, _SET_DEATH_SIGNAL = "ONWARD_PRELOAD", 1
 _NUMBER = struct.Struct("i")
 _FORWARDED = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT)
@@ -181,14 +184,16 @@ class _Preloader:
         self._is_unfit = True
         raise _Unfit
 
+    def _guard_driver(self, _torch: Any) -> None:
+        """A process that has called the driver of CUDA cannot fork ranks that use a GPU. The library that
+        brings PyTorch in may do so before its own import ends."""
+        from .._torch import torch_private
+        self._unguard = torch_private.guard_driver(self._refuse)
+
     def _import(self, name: str) -> None:
         with contextlib.suppress(Exception, _Unfit):
             importlib.import_module(name)
         torch = sys.modules.get("torch")
-        if torch and self._has_gpus and not self._unguard:
-            from .._torch import torch_private
-            # A process that has called the driver of CUDA cannot fork ranks that use a GPU.
-            self._unguard = torch_private.guard_driver(self._refuse)
         # A package whose import has failed leaves its modules behind, and those spoil a rank's own import.
         package = name.partition(".")[0]
         has_remains = package not in sys.modules \
@@ -222,6 +227,8 @@ class _Preloader:
 
         self._has_gpus = imports["uses_gpus"] or bool(glob.glob("/dev/nvidia[0-9]*") or glob.glob("/dev/kfd"))
         kind.__getitem__, kind.__setitem__, kind.__iter__ = get, put, list_names
+        if self._has_gpus:
+            after_import("torch", self._guard_driver)
         for step in imports["steps"]:
             if isinstance(step, dict):
                 for name, value in step.items():
@@ -341,6 +348,14 @@ def _await_imports(run: str) -> Dict[str, Any]:
         time.sleep(_LOOK_S)
 
 
+def _has_room(run: str) -> bool:
+    """A faster restart is not worth a kill for memory. src/runtime/state/host_room.h describes the note."""
+    peak_bytes = 0
+    with contextlib.suppress(OSError, ValueError), open(os.path.join(run, "script", "memory")) as file:
+        peak_bytes = int(file.read())
+    return free_memory.free_bytes(peak_bytes) >= _NEEDED_BYTES + peak_bytes // 10
+
+
 def _freeze_objects() -> None:
     """A rank's collections would otherwise walk, and so copy, all pages of the libraries."""
     gc.collect()
@@ -353,6 +368,8 @@ def serve(run: str, library: str) -> List[str]:
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2])
     plan: Optional[Dict[str, Any]] = json.loads(os.environ.pop(_PLAN, "null"))
     imports = _await_imports(run)
+    if plan is None and not _has_room(run):
+        _rest()
     if plan is None:  # Libraries of C read their variables as a process starts.
         listener = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         listener.bind(_address(run))

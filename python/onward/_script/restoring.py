@@ -7,16 +7,16 @@ from .._variables.restore import Mismatch
 from . import files, heads, model
 from .data.iterators import Iterators
 from .place import Loop, Place
-from .snapshot import FIRST_DATA
+from .spill import Spill
 from .state import Copy, State
 from .transfer import Transfer
 
 
 class Restorer:
     def __init__(self, start: Any, where: Place, state: State, transfer: Transfer,
-                 iterators: Iterators) -> None:
+                 iterators: Iterators, spill: Spill) -> None:
         self._start, self._place, self._state, self._transfer = start, where, state, transfer
-        self._iterators = iterators
+        self._iterators, self._spill = iterators, spill
         self._held: Optional[List[Any]] = None
 
     def settle(self) -> None:
@@ -46,14 +46,11 @@ class Restorer:
             self._start.member.fail_restore(f"loading raises {type(error).__name__}: {error}")
 
     def _unpack(self, packed: Dict[str, Any]) -> Copy:
-        return Copy(packed["tree"], [self._transfer.blob(packed["first"] + index).clone()
-                                     for index in range(packed["count"])])
+        return Copy(packed["tree"], self._spill.keep([self._transfer.blob(packed["first"] + index)
+                                                      for index in range(packed["count"])]))
 
     def _full_copy(self) -> Copy:
-        return Copy(
-            self._start.manifest["state"],
-            [self._transfer.blob(index) for index in range(len(self._start.snapshot.table) - FIRST_DATA)],
-        )
+        return Copy(self._start.manifest["state"], self._transfer.restored())
 
     def skip(self, loop: Loop, copy: Any) -> None:
         assert loop.goal
@@ -76,7 +73,7 @@ class Restorer:
             self._state.load(self._place.stack[-1], self._unpack(copy))
 
     def load(self) -> None:
-        for loop in self._place.stack:  # The next snapshot overwrites the memory that these copies are in.
+        for loop in self._place.stack:  # These copies lie in the snapshot, which ends with the load.
             loop.top_copy = loop.top_copy and self._unpack(loop.top_copy)
             loop.head_copy = loop.head_copy and self._unpack(loop.head_copy)
             loop.exits = {key: copy and self._unpack(copy) for key, copy in loop.exits.items()}

@@ -1,5 +1,7 @@
 """Makes the light copies of a script's loops, and writes its snapshot when the member asks."""
 import contextlib
+import json
+import struct
 import time
 from typing import Any, Dict, Iterator, List, Optional, Set
 
@@ -10,8 +12,10 @@ from .._variables.sight import undisturbed
 from . import files, heads, member, model, omissions, rewriting
 from .data.threads import Threads
 from .place import Loop, Place
+from .snapshot import Target
+from .spill import Spill
 from .state import FORMAT, Copy, State
-from .transfer import Transfer, to_host
+from .transfer import Transfer
 from .updates import Updates
 
 _LIGHT_SHARE, _LONG_TURN_S = 0.003, 2.0  # of the time for light copies; a longer turn gets one all the same
@@ -21,13 +25,13 @@ _MOST_WHOLE_EXITS = 4
 
 class Saver:
     def __init__(self, start: Any, where: Place, state: State, transfer: Transfer, updates: Updates,
-                 threads: Threads) -> None:
+                 threads: Threads, spill: Spill) -> None:
         self.is_wanted = False  # A save is near.
         self._start, self._place, self._state, self._transfer = start, where, state, transfer
         self._updates, updates.before_update = updates, self.finish
         self._saving_ns: Optional[int] = None  # what the snapshot that is under way has cost
-        self._step, self._has_gpu, self._has_frozen = 0, False, False
-        self._threads = threads
+        self._step, self._has_frozen = 0, False
+        self._threads, self._spill = threads, spill
         self._begin_s, self._light_s, self._top_s = time.monotonic(), 0.0, 0.0
 
     @contextlib.contextmanager
@@ -68,7 +72,7 @@ class Saver:
             states = [vars(each).get("state") for each in self._updates.optimizers]
             left_out = {id(each) for each in states if baseline.find(each)}
             copy = self._state.copy(loop, is_light, left_out)[0]
-            return copy if is_light else Copy(copy.tree, list(map(to_host, copy.blobs)))
+            return copy if is_light else Copy(copy.tree, self._spill.keep(copy.blobs))
         return None
 
     @contextlib.contextmanager
@@ -94,8 +98,11 @@ class Saver:
 
     def save(self, step: int, checks: Dict[str, Any], has_gpu: bool, waits: bool) -> None:
         """Answers the member's SAVE. `checks` go into the manifest. Unless `waits`, a GPU copies on."""
-        begin_ns, is_under_way = time.monotonic_ns(), False
-        self._step, self._has_gpu = step, has_gpu
+        with self._start.member.target() as target:
+            self._write(target, step, checks, has_gpu, waits)
+
+    def _write(self, target: Target, step: int, checks: Dict[str, Any], has_gpu: bool, waits: bool) -> None:
+        begin_ns, is_under_way, self._step = time.monotonic_ns(), False, step
         running = self._threads.settle()
         if running is None:
             self._start.member.send(member.SAVED, step)
@@ -115,9 +122,10 @@ class Saver:
             manifest = {"format": FORMAT, "state": copy.tree, "place": _pack(self._place.describe(), blobs),
                         "chance": self._start.chance.record, "learned": sorted(rewriting.learned),
                         "model": tensors, **checks}
-            self._start.snapshot.lay_out(manifest, files.note(step), [each.numel() for each in blobs])
-            is_under_way = self._transfer.begin(blobs, self._list_updated() if has_gpu else None)
-            self._saving_ns = time.monotonic_ns() - begin_ns
+            text = json.dumps(manifest, separators=(",", ":"), check_circular=False).encode()
+            is_under_way = self._transfer.begin(target, (text, files.note(step)), blobs,
+                                                self._list_updated() if has_gpu else set())
+            self._saving_ns = time.monotonic_ns() - begin_ns - self._transfer.once_ns
             for text in (*omissions.describe(capture), *self._describe_running(running), *files.warnings()):
                 self._start.name_unsaved(text)
         if self._saving_ns is None:
@@ -136,10 +144,11 @@ class Saver:
 
     def finish(self) -> None:
         if self._saving_ns is not None:
-            begin_ns, cost_ns, self._saving_ns = time.monotonic_ns(), self._saving_ns, None
-            is_whole = self._transfer.finish()
-            cost_ns += 0 if self._has_gpu else time.monotonic_ns() - begin_ns
-            self._start.member.send(member.SAVED, self._step, cost_ns, is_whole)
+            cost_ns, self._saving_ns, transfer = self._saving_ns, None, self._transfer
+            code = member.SAVED_NOTHING if not transfer.finish() else \
+                member.SAVED_STATE if transfer.has_bytes else member.SAVED_TABLE
+            self._start.member.send(member.SAVED, self._step, cost_ns + transfer.waited_ns, code,
+                                    struct.pack("<Q", transfer.pinned_bytes))
 
 
 def _pack(described: Dict[str, Any], blobs: List[Any]) -> Dict[str, Any]:

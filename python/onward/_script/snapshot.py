@@ -1,18 +1,43 @@
-"""The memory that a script shares with its member. src/store/checkpoint/script_part.h has the format.
+"""The files in which a script hands its state to its member, and gets it back.
+
+src/store/checkpoint/script_part.h has the format, and src/apps/torchrun/protocol.h the roles of the blobs.
 
 Blob 0 is the manifest, in JSON, and blob 1 the record of the files. This file needs no PyTorch, since a new
 start reads the manifest before the script imports anything.
 """
+import collections
+import ctypes
 import json
 import mmap
 import os
 import struct
-from typing import Any, List, Optional, Sequence, Tuple
+import weakref
+from typing import Any, Callable, Dict, Iterable, List, NamedTuple, Optional, Sequence, Tuple
 
 HEAD, BLOB = struct.Struct("<16sQQ"), struct.Struct("<16sQQ")
 MAGIC = b"onward script 1\0"
 MANIFEST, FILES, FIRST_DATA = 0, 1, 2
 _ALIGNMENT = 64
+TARGET, _ROLE = struct.Struct("<QQQQ"), struct.Struct("<QQQ")
+_OWNS, _STORES, _OMITS = range(3)
+_LARGE_STATE_BYTES, _LARGE_BYTES = 32 << 20, 16384
+
+_libc = ctypes.CDLL(None, use_errno=True)
+_libc.mmap.restype = ctypes.c_ssize_t
+_libc.mmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t, *[ctypes.c_int] * 3, ctypes.c_int64]
+_libc.munmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t]
+_libc.madvise.argtypes = [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int]
+_MAP_POPULATE = 0x8000
+
+
+class Target(NamedTuple):
+    """struct script_target, and the two files."""
+    offset: int
+    most_bytes: int
+    dirty_bytes: int
+    generation: int
+    descriptor: int
+    roles_descriptor: int
 
 
 def read_table(memory: Any, start: int = 0) -> Tuple[int, List[Tuple[bytes, int, int]]]:
@@ -28,39 +53,117 @@ def _align(offset: int) -> int:
     return -(-offset // _ALIGNMENT) * _ALIGNMENT
 
 
+def _unmap(process: int, address: int, size: int, is_temporary: bool) -> None:
+    if os.getpid() == process:
+        if is_temporary:
+            _libc.madvise(address, size, mmap.MADV_REMOVE)
+        _libc.munmap(address, size)
+
+
+def map_file(descriptor: int, size: int, flags: int, offset: int = 0, is_temporary: bool = False) -> Any:
+    """The mapping ends with the last tensor that shows it. Python's own keeps the file open, so each loading
+    process would hold on to the memory of a copy that is long gone. Temporary bytes end with the mapping."""
+    address = _libc.mmap(None, size, mmap.PROT_READ | mmap.PROT_WRITE, flags, descriptor, offset)
+    if address == -1:
+        raise OSError(ctypes.get_errno(), f"cannot map {size} bytes: {os.strerror(ctypes.get_errno())}")
+    _libc.madvise(address, size, mmap.MADV_DONTFORK)
+    memory = (ctypes.c_char * size).from_address(address)
+    weakref.finalize(memory, _unmap, os.getpid(), address, size, is_temporary).atexit = False
+    return memory
+
+
+def _read_roles(descriptor: int) -> List[Any]:
+    return list(_ROLE.iter_unpack(os.pread(descriptor, os.fstat(descriptor).st_size, 0)))
+
+
+def _name(sizes: Iterable[int]) -> List[Tuple[int, int]]:
+    """Names each blob by its size, and its number among those of that size. Its index would change with each
+    blob that comes or goes before it."""
+    counts: Dict[int, int] = collections.defaultdict(int)
+    names = []
+    for size in sizes:
+        counts[size] += 1
+        names.append((size, counts[size]))
+    return names
+
+
+def write_all(descriptor: int, data: memoryview, offset: int) -> None:
+    while data:
+        written = os.pwrite(descriptor, data, offset)
+        data, offset = data[written:], offset + written
+
+
+class Mapping:
+    """A snapshot's file in memory. It stays mapped, since the member hands it out again."""
+
+    def __init__(self, memory: Any) -> None:
+        self.memory = memory
+        self.unpin: Optional[Callable[[], None]] = None
+        self.may_pin = True
+
+    def close(self) -> None:
+        if self.unpin:
+            self.unpin()
+
+
 class Snapshot:
-    def __init__(self, descriptor: int) -> None:
-        self.descriptor = descriptor  # -1 until a candidate of a job step has become a rank
-        self.memory: Optional[mmap.mmap] = None
-        self.table: List[Tuple[bytes, int, int]] = []
+    def __init__(self) -> None:
+        self.restored: List[Tuple[Any, int, int]] = []  # the mapping, offset and size of each blob
+        self._mappings: Dict[Tuple[int, int], Mapping] = {}
+        self._generation = 0
 
-    def _map(self) -> mmap.mmap:
-        """The old mapping ends with the last tensor that shows it. Loading processes need neither."""
-        self.memory = mmap.mmap(self.descriptor, 0)
-        self.memory.madvise(mmap.MADV_DONTFORK)
-        return self.memory
-
-    def read(self) -> Tuple[Any, bytes]:
-        """Returns the manifest, and the record of the files."""
-        memory = self._map()
-        self.table = read_table(memory)[1]
-        manifest, files = (memory[offset:offset + size] for _, offset, size in self.table[:FIRST_DATA])
+    def read(self, offset: int, descriptors: List[int]) -> Tuple[Any, bytes]:
+        """Takes the files of WELCOME. Returns the manifest, and the record of the script's files."""
+        part, *fetched = (map_file(each, os.fstat(each).st_size, mmap.MAP_PRIVATE)
+                          for each in descriptors[::2])
+        roles = _read_roles(descriptors[1]) if fetched else []
+        for each in descriptors:
+            os.close(each)
+        self.restored = [(part, offset + begin, size) if begin else (fetched[0], roles[index][2], size)
+                         for index, (_, begin, size) in enumerate(read_table(part, offset)[1])]
+        manifest, files = (memory[begin:begin + size] for memory, begin, size in self.restored[:FIRST_DATA])
         return json.loads(manifest), files
 
-    def lay_out(self, manifest: Any, files: bytes, sizes: Sequence[int]) -> None:
-        """Writes all but the blobs from FIRST_DATA on, whose places are in `table` afterwards."""
-        text = json.dumps(manifest, separators=(",", ":"), check_circular=False).encode()
-        self.table, end = [], HEAD.size + (FIRST_DATA + len(sizes)) * BLOB.size
-        for size in (len(text), len(files), *sizes):
-            self.table.append((b"", _align(end), size))
-            end = _align(end) + size
-        memory = self.memory
-        if memory is None or len(memory) < _align(end):
+    def lay_out(self, target: Target, sizes: Sequence[int], has_peers: bool,
+                digest: Callable[[int], bytes]) -> Tuple[bytes, List[int], int]:
+        """Returns the head with its table, each blob's offset in the part or 0, and the size of the part.
+
+        No blob has an offset if the ranks have to compare their tables first, or if the part would not fit.
+        """
+        roles, is_first = [_OWNS] * len(sizes), False
+        if has_peers and sum(sizes) >= _LARGE_STATE_BYTES:
+            told = _read_roles(target.roles_descriptor)
+            known, is_first = dict(zip(_name(each[0] for each in told), (each[1] for each in told))), not told
+            roles = [known.get(name, _STORES) if name[0] >= _LARGE_BYTES and index >= FIRST_DATA else _OWNS
+                     for index, name in enumerate(_name(sizes))]
+        offsets = []
+        end = table_end = _align(HEAD.size + len(sizes) * BLOB.size)
+        for size, role in zip(sizes, roles):
+            offsets.append(0 if role == _OMITS else end)
+            end += 0 if role == _OMITS else _align(size)
+        if is_first or end > target.most_bytes:
+            offsets, end = [0] * len(sizes), table_end
+        table = b"".join(BLOB.pack(digest(index) if role != _OWNS else b"", offset, size)
+                         for index, (role, offset, size) in enumerate(zip(roles, offsets, sizes)))
+        return HEAD.pack(MAGIC, end, len(sizes)) + table, offsets, end
+
+    def reserve(self, target: Target, size: int) -> Optional[Mapping]:
+        """Makes room for a part. Returns its file's mapping, unless the file lies on a disk."""
+        status, end = os.fstat(target.descriptor), target.offset + size
+        key = status.st_dev, status.st_ino
+        for each, old in list(self._mappings.items()):
+            if len(old.memory) < end if each == key else target.generation != self._generation:
+                self._mappings.pop(each).close()
+        self._generation = target.generation
+        if target.dirty_bytes:
+            os.ftruncate(target.descriptor, max(end, status.st_size))
+            return None
+        mapping = self._mappings.get(key)
+        # A state that grows a little with each copy is not mapped and pinned again each time.
+        length = len(mapping.memory) if mapping else end + min(size // 128, 16 << 20) + (1 << 16)
+        if not mapping or status.st_size < length:
             # Reserving the pages gives an error where touching them would give SIGBUS.
-            os.posix_fallocate(self.descriptor, 0, _align(end + end // 32 + (1 << 20)))
-            memory = self._map()
-        head = HEAD.pack(MAGIC, _align(end), len(self.table)) + b"".join(
-            BLOB.pack(*each) for each in self.table
-        )
-        for data, offset in ((head, 0), (text, self.table[MANIFEST][1]), (files, self.table[FILES][1])):
-            memory[offset:offset + len(data)] = data
+            os.posix_fallocate(target.descriptor, 0, length)
+        if not mapping:
+            mapping = Mapping(map_file(target.descriptor, length, mmap.MAP_SHARED | _MAP_POPULATE))
+        return self._mappings.setdefault(key, mapping)

@@ -47,8 +47,9 @@ class Start:
         self.member, self.run, facts = own_member, run, own_member.facts
         self.rank, self.ranks = facts["rank"], facts["ranks"]
         self.name = str(facts.get("name", self.rank))  # A process of a job step may not know its rank yet.
-        self.snapshot = Snapshot(self.member.snapshot_descriptor)
-        self.manifest, record = self.snapshot.read() if self.member.restored_step > 0 else (None, None)
+        self.snapshot = Snapshot()
+        self.manifest, record = self.snapshot.read(self.member.part_offset, self.member.part_descriptors) \
+            if self.member.restored_step > 0 else (None, None)
         self.output = Output(os.path.join(run, "logs", f"rank-{self.rank}.repeated"))
         self.signals = Signals()
         self.training: Any = None
@@ -109,7 +110,6 @@ class Start:
             self.place.is_lost = True
             return False
         self.rank, self.ranks = self.member.facts["rank"], self.member.facts["ranks"]
-        self.snapshot.descriptor = self.member.snapshot_descriptor
         return True
 
     def end_setup(self) -> None:
@@ -137,7 +137,7 @@ class Start:
             notes.write(self._prepared_note(), False)
 
     def arrive(self) -> None:
-        self.manifest, self.trackers.is_on_the_way = None, False
+        self.manifest, self.trackers.is_on_the_way, self.snapshot.restored = None, False, []
         with contextlib.suppress(OSError):
             os.remove(self.own_file("failed"))
 

@@ -6,6 +6,7 @@ from .data.iterators import Iterators
 from .place import Place
 from .restoring import Restorer
 from .saving import Saver
+from .spill import Spill
 from .state import FORMAT, State
 from .steps import Steps
 from .transfer import Transfer
@@ -21,15 +22,16 @@ def begin(start: Any, where: Place) -> Steps:
     if start.manifest and start.manifest["format"] > FORMAT:
         raise SystemExit(f"onward: the saved state has format {start.manifest['format']}; expected at most "
                          f"{FORMAT}")
-    collector, transfer = Collector(), Transfer(start.snapshot)
+    collector, transfer = Collector(), Transfer(start)
     iterators = Iterators(collector.note_batch, collector.note_indices, tell, start.show_life,
                           start.name_unsaved)
+    spill = Spill(start.member)
     state = State(start, iterators)
     updates = Updates(start, where, collector.note_loss)
     updates.before_first_gradient = iterators.threads.end_setup
-    saver = Saver(start, where, state, transfer, updates, iterators.threads)
+    saver = Saver(start, where, state, transfer, updates, iterators.threads, spill)
     steps = Steps(start, where, collector, iterators, state, updates, saver)
     if start.manifest and not start.member.facts["is_careful"]:
         iterators.loaders.stand_ins = {}
-    where.attach(steps, saver, Restorer(start, where, state, transfer, iterators), iterators)
+    where.attach(steps, saver, Restorer(start, where, state, transfer, iterators, spill), iterators)
     return steps

@@ -2,16 +2,23 @@
 
 The weights and the optimizer's state change only in an update. A second stream copies them beside the next
 step, and the update waits for it. Sums on the device prove that nothing else has written meanwhile. All other
-tensors are copied in the order of the script's own stream.
+tensors are copied in the order of the script's own stream. A snapshot on a disk is written in pieces.
 """
-from typing import Any, List, Optional, Sequence, Set, Tuple
+import contextlib
+import ctypes
+import hashlib
+import os
+import time
+from typing import Any, Dict, List, Sequence, Set, Tuple
 
 import torch
 
 from .._variables import memory
-from .snapshot import FIRST_DATA, Snapshot
+from . import snapshot
+from .snapshot import FIRST_DATA, Mapping, Target
 
 _LARGE_BYTES = 1 << 16
+_PIECE_BYTES = 1 << 24
 
 
 def to_host(data: Any) -> Any:
@@ -19,66 +26,133 @@ def to_host(data: Any) -> Any:
     return torch.empty(data.numel(), dtype=torch.uint8, pin_memory=data.is_cuda).copy_(data)
 
 
-class Transfer:
-    def __init__(self, snapshot: Snapshot) -> None:
-        self._snapshot = snapshot
-        self._mapping: Any = None
-        self._whole: Any = None
-        self._is_pinned = False
-        self._may_overlap = True
-        self._side: Any = None
-        self._events: List[Any] = []
-        self._watched: List[Tuple[Any, Any]] = []  # the bytes on the second stream, and their sums
+def _digest(data: Any) -> bytes:
+    summed = to_host(memory.sums(data))
+    return hashlib.blake2b(memory.as_buffer(summed), digest_size=16).digest()
 
-    def _show_mapping(self) -> Any:
-        if self._mapping is not self._snapshot.memory:
-            if self._is_pinned:
-                torch.cuda.cudart().cudaHostUnregister(self._whole.data_ptr())
-            self._mapping, self._is_pinned = self._snapshot.memory, False
-            self._whole = torch.frombuffer(self._mapping, dtype=torch.uint8)
-        return self._whole
+
+def _pin(mapping: Mapping, device: Any) -> None:
+    """Memory that cannot be pinned only makes the copies wait."""
+    if not mapping.may_pin:
+        return
+    mapping.may_pin, address, runtime = False, ctypes.addressof(mapping.memory), torch.cuda.cudart()
+    with torch.cuda.device(device):  # Another device would get a context, which takes its memory.
+        if int(runtime.cudaHostRegister(address, len(mapping.memory), 1)) == 0:  # 1: for all devices
+            mapping.unpin = lambda: _unpin(address, device)
+            return
+        # The error stays pending. PyTorch offers no call that clears it, but each kernel's check does.
+        with contextlib.suppress(RuntimeError):
+            torch.ones(1, device=device).add_(1)
+
+
+def _unpin(address: int, device: Any) -> None:
+    with torch.cuda.device(device):
+        torch.cuda.cudart().cudaHostUnregister(address)
+
+
+def write_pieces(descriptor: int, placed: List[Tuple[int, Any]], most_dirty_bytes: int) -> None:
+    """Pages that wait for the disk count against the control group, so the file is synced as it grows."""
+    dirty_bytes = 0
+    for offset, data in placed:
+        for begin in range(0, data.numel(), _PIECE_BYTES):
+            piece = data[begin:begin + _PIECE_BYTES]
+            piece = piece.contiguous() if piece.device.type == "cpu" else to_host(piece)
+            snapshot.write_all(descriptor, memory.as_buffer(piece).cast("B"), offset + begin)
+            dirty_bytes += piece.numel()
+            if dirty_bytes >= most_dirty_bytes:
+                os.fdatasync(descriptor)
+                dirty_bytes = 0
+
+
+class Transfer:
+    """`start` is the Start of this rank."""
+
+    def __init__(self, start: Any) -> None:
+        self.has_bytes = False  # The newest snapshot has more than its table.
+        self.pinned_bytes = 0  # of its file
+        self.once_ns = 0  # It has spent so long on work that later snapshots into its file are spared.
+        self.waited_ns = 0  # A GPU has stood still for so long, which the host's clock does not show.
+        self._start, self._snapshot = start, start.snapshot
+        self._may_overlap = True
+        self._sides: Dict[Any, Any] = {}  # the second stream of each device
+        self._spans: List[Tuple[Any, Any]] = []  # the events around the copies on the script's streams
+        self._watched: List[Tuple[Any, Any]] = []  # the bytes on the second streams, and their sums
+
+    def restored(self) -> List[Any]:
+        return [self.blob(index) for index in range(len(self._snapshot.restored) - FIRST_DATA)]
 
     def blob(self, index: int) -> Any:
-        _, offset, size = self._snapshot.table[FIRST_DATA + index]
-        return self._show_mapping()[offset:offset + size]
+        """Shows a blob of the restored snapshot."""
+        mapped, offset, size = self._snapshot.restored[FIRST_DATA + index]
+        return torch.frombuffer(mapped, dtype=torch.uint8, offset=offset, count=size) if size else \
+            torch.empty(0, dtype=torch.uint8, device="cpu")
 
-    def _pin(self) -> None:
-        """Memory that cannot be pinned only makes the copies wait."""
-        whole = self._show_mapping()
-        if not self._is_pinned:
-            self._is_pinned = (
-                int(torch.cuda.cudart().cudaHostRegister(whole.data_ptr(), whole.numel(), 0)) == 0
-            )
+    def begin(self, target: Target, texts: Sequence[bytes], blobs: Sequence[Any], updated: Set[int]) -> bool:
+        """`texts` are the blobs before FIRST_DATA. `updated` has the addresses that only an update writes.
 
-    def begin(self, blobs: Sequence[Any], updated: Optional[Set[int]]) -> bool:
-        """`updated` has the addresses that only an update writes. Returns whether finish() can wait."""
-        on_gpu = [index for index, data in enumerate(blobs) if data.is_cuda and data.numel()]
-        if on_gpu:
-            self._pin()
-        beside = {index for index in on_gpu if self._may_overlap and blobs[index].numel() >= _LARGE_BYTES
-                  and blobs[index].data_ptr() in (updated or ())
-                  and blobs[index].device.index == torch.cuda.current_device()}
-        for index, data in enumerate(blobs):
-            if index not in beside:
-                self.blob(index).copy_(data, non_blocking=data.is_cuda)
-        self._watched = [(blobs[index], memory.sums(blobs[index])) for index in sorted(beside)]
-        devices = {blobs[index].device for index in on_gpu}
-        self._events = [torch.cuda.current_stream(each).record_event() for each in devices]
+        Returns whether finish() can wait.
+        """
+        head, offsets, size = self._snapshot.lay_out(
+            target, [*map(len, texts), *(each.numel() for each in blobs)], self._start.ranks > 1,
+            lambda index: _digest(blobs[index - FIRST_DATA]))
+        placed = [(target.offset + offset, data) for offset, data in zip(offsets[FIRST_DATA:], blobs)
+                  if offset and data.numel()]
+        devices = {data.device for _, data in placed if data.is_cuda}
+        begin_ns, mapping = time.monotonic_ns(), self._snapshot.reserve(target, size)
+        if mapping and devices:
+            _pin(mapping, next(iter(devices)))
+        self.has_bytes, self.once_ns, self.waited_ns = bool(offsets[0]), time.monotonic_ns() - begin_ns, 0
+        self.pinned_bytes = len(mapping.memory) if mapping and mapping.unpin else 0
+        for offset, text in [(0, head), *(zip(offsets, texts) if self.has_bytes else ())]:
+            snapshot.write_all(target.descriptor, memoryview(text), target.offset + offset)
+        if not mapping:
+            write_pieces(target.descriptor, placed, target.dirty_bytes)
+            return False
+        address, whole = ctypes.addressof(mapping.memory), torch.frombuffer(mapping.memory, dtype=torch.uint8)
+        for offset, data in placed:
+            if data.is_cuda:
+                continue
+            if data.is_cpu and data.is_contiguous() and (data.numel() < _PIECE_BYTES // 16
+                                                         or torch.get_num_threads() == 1):
+                ctypes.memmove(address + offset, data.data_ptr(), data.numel())  # faster than copy_
+            else:
+                whole[offset:offset + data.numel()].copy_(data)
+        for device in devices:
+            self._download(device, [(whole[offset:offset + data.numel()], data) for offset, data in placed
+                                    if data.device == device], updated if mapping.unpin else set())
+        return bool(devices)
+
+    def _download(self, device: Any, pairs: List[Tuple[Any, Any]], updated: Set[int]) -> None:
+        stream, beside = torch.cuda.current_stream(device), []
+        first = stream.record_event(torch.cuda.Event(enable_timing=True))
+        for place, data in pairs:
+            if self._may_overlap and data.numel() >= _LARGE_BYTES and data.data_ptr() in updated:
+                beside.append((place, data))
+                self._watched.append((data, memory.sums(data)))
+            else:
+                place.copy_(data, non_blocking=True)
+        self._spans.append((first, stream.record_event(torch.cuda.Event(enable_timing=True))))
         if beside:
-            self._side = self._side or torch.cuda.Stream()
-            self._side.wait_stream(torch.cuda.current_stream())
-            with torch.cuda.stream(self._side):
-                for index in sorted(beside):
-                    self.blob(index).copy_(blobs[index], non_blocking=True)
-            self._events.append(self._side.record_event())
-        return bool(on_gpu)
+            side = self._sides[device] = self._sides.get(device) or torch.cuda.Stream(device)
+            side.wait_stream(stream)
+            with torch.cuda.device(device), torch.cuda.stream(side):
+                for place, data in beside:
+                    place.copy_(data, non_blocking=True)
 
     def finish(self) -> bool:
         """Returns False if the snapshot is spoilt. Later ones then do without the second stream."""
-        for event in self._events:
-            event.synchronize()
-        changes = [(memory.sums(data) != sums).any() for data, sums in self._watched]
-        self._events, self._watched = [], []
-        is_whole = not changes or not torch.stack(changes).any().item()
+        spans, watched, self._spans, self._watched = self._spans, self._watched, [], []
+        for first, last in spans:
+            last.synchronize()
+            self.waited_ns = max(self.waited_ns, int(first.elapsed_time(last) * 1e6))
+        devices, is_whole = {data.device for data, _ in watched}, True
+        for device in devices:  # The GPU has work of the script until here.
+            torch.cuda.current_stream(device).synchronize()
+        begin_ns = time.monotonic_ns()
+        for device in devices:
+            self._sides[device].synchronize()
+            changes = [(memory.sums(data) != sums).any() for data, sums in watched if data.device == device]
+            is_whole &= not torch.stack(changes).any().item()
+        self.waited_ns += time.monotonic_ns() - begin_ns
         self._may_overlap &= is_whole
         return is_whole

@@ -5,14 +5,14 @@ import math
 import mmap
 import os
 import pathlib
-import re
 import resource
 import sys
-from typing import Iterator, Optional, Sequence
+from typing import Optional, Sequence
 
 import torch
 
-_CGROUPS = (("", "memory.max", "anon shmem"), ("memory", "memory.limit_in_bytes", "total_rss total_shmem"))
+from .._runtime import free_memory
+
 _MAPPED_BYTES = 1 << 17
 
 
@@ -54,32 +54,13 @@ def trim_heap() -> None:
         C.CDLL(None).malloc_trim(0)
 
 
-def _field(text: str, name: str) -> int:
-    found = re.search(rf"^{name}:?\s+(\d+)", text, re.MULTILINE)
-    return int(found[1]) if found else 0
-
-
-def _free_in_cgroups() -> Iterator[int]:
-    """Batch systems and containers set their limit on the process's cgroup, or on one above it."""
-    for line in pathlib.Path("/proc/self/cgroup").read_text().splitlines():
-        _, controllers, path = line.split(":", 2)
-        for controller, limit, used in _CGROUPS:
-            own = pathlib.PurePath(path.lstrip("/"))
-            for folder in (own, *own.parents) if controller in controllers.split(",") else ():
-                with contextlib.suppress(OSError, ValueError):  # "max" is no limit.
-                    group = pathlib.Path("/sys/fs/cgroup", controller, folder)
-                    most, statistics = int((group / limit).read_text()), (group / "memory.stat").read_text()
-                    yield most - sum(_field(statistics, name) for name in used.split())
-
-
 def free_host_bytes(workers_on_host: int) -> int:
     """This worker's share of what is free on the host, within its limits."""
-    available = _field(pathlib.Path("/proc/meminfo").read_text(), "MemAvailable") << 10
-    free = min([available, *_free_in_cgroups()]) // workers_on_host
+    free = free_memory.free_bytes() // workers_on_host
     status = pathlib.Path("/proc/self/status").read_text()
     for limit, name in ((resource.RLIMIT_AS, "VmSize"), (resource.RLIMIT_DATA, "VmData")):
         if (most := resource.getrlimit(limit)[0]) != resource.RLIM_INFINITY:
-            free = min(free, most - (_field(status, name) << 10))
+            free = min(free, most - (free_memory.read_field(status, name) << 10))
     return max(0, free)
 
 

@@ -15,7 +15,11 @@ onward_torchrun_SOURCES = \
 	src/apps/torchrun/rank_process.h \
 	src/apps/torchrun/retries.c \
 	src/apps/torchrun/retries.h \
+	src/apps/torchrun/room.c \
+	src/apps/torchrun/room.h \
 	src/apps/torchrun/snapshot.c \
 	src/apps/torchrun/snapshot.h \
+	src/apps/torchrun/snapshot_files.c \
+	src/apps/torchrun/snapshot_files.h \
 	src/apps/torchrun/step_rank.c \
 	src/apps/torchrun/step_rank.h

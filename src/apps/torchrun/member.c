@@ -22,6 +22,7 @@
 #include "apps/torchrun/news.h"
 #include "apps/torchrun/placement.h"
 #include "apps/torchrun/protocol.h"
+#include "apps/torchrun/room.h"
 #include "apps/torchrun/snapshot.h"
 #include "base/say.h"
 #include "runtime/controller/control.h"
@@ -33,7 +34,7 @@
 enum { IDLE_NS = 20000000, FIRST_PAUSE_NS = 250000, MOST_DOUBLINGS = 6, REST_AGAIN_NS = 200000000 };
 
 /* A script with short epochs prepares for a save only when one is so near. */
-enum { SOON_STEPS = 256 };
+enum { SOON_STEPS = 256, NEAR_STEPS = 2 };
 
 /* A rank often fails only because another one has died. That death is to be reported first. */
 static const double others_first_s = 1;
@@ -45,6 +46,9 @@ struct member {
     struct rank_process *process;
     struct retries retries;
     struct snapshot snapshot;
+    struct room room;
+    struct snapshot_file *file; /* The script has it for this step's snapshot; NULL: none. */
+    bool has_room;              /* All ranks had a file for a copy, at the last meeting. */
     struct team team;
     uint64_t restored_bytes; /* of the part that is still in the runtime's buffer; 0: none */
     int64_t restored_step;
@@ -71,6 +75,10 @@ enum {
     MEET_FILLING_NS,
     MEET_GOES_ON,
     MEET_IS_UNVERIFIED,
+    MEET_LACKS_BYTES, /* A script has written only its table. */
+    MEET_IS_SHARD,    /* A snapshot lies in the run directory. */
+    MEET_LACKS_ROOM,
+    MEET_WANTS_PLAN,
     MEET_COUNT
 };
 
@@ -158,6 +166,8 @@ static void look_at_end(struct member *member)
     if (!member->process->has_ended || member->is_stopped ||
         (result->exit_status == 0 && result->signal == 0))
         return;
+    if (result->signal == SIGKILL)
+        room_note_kill(&member->room);
     double wait_s = others_first_s - (member->failed_s > 0 ? clock_now_s() - member->failed_s : 0);
     if (result->signal == 0 && wait_s > 0)
         sleep_s(wait_s);
@@ -179,19 +189,27 @@ static void welcome(struct member *member)
 {
     struct onward *ow = member->ow;
     const char *unchecked = getenv(SCRIPT_UNCHECKED_VARIABLE);
+    bool has_disk;
+    int spill_fd = room_open_spill(&member->room, &has_disk);
+    check(member, spill_fd < 0 ? ow->error.code : ONWARD_OK);
     json_t *facts = json_pack(
-        "{s:i, s:i, s:I, s:b, s:b, s:s?, s:I}", "rank", ow->role.rank, "ranks", ow->role.size,
-        "start", (json_int_t)ow->run.incarnation, "is_careful", member->retries.attempt > 0,
-        "is_unchecked", unchecked && !strcmp(unchecked, "1"), "drill",
+        "{s:b, s:i, s:i, s:I, s:b, s:b, s:s?, s:I}", "has_disk", has_disk, "rank", ow->role.rank,
+        "ranks", ow->role.size, "start", (json_int_t)ow->run.incarnation, "is_careful",
+        member->retries.attempt > 0, "is_unchecked", unchecked && !strcmp(unchecked, "1"), "drill",
         getenv(SCRIPT_DRILL_VARIABLE), "rewound", (json_int_t)rundir_read_rewind_at(ow->run.path));
     char *text = json_dumps(facts, JSON_COMPACT);
     json_decref(facts);
     if (!text)
         check(member, error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to start the script"));
-    struct wire_head head = {
-        .kind = SCRIPT_WELCOME, .code = SCRIPT_VERSION, .a = member->restored_step};
-    wire_send(member->process->socket, head, text, text ? strlen(text) : 0, &member->snapshot.fd,
-              1);
+    const struct own_file *part = own_state_restored_file(ow);
+    const int fds[] = {spill_fd, part->fd, member->snapshot.roles_fd, member->snapshot.fetched_fd};
+    struct wire_head head = {.kind = SCRIPT_WELCOME,
+                             .code = SCRIPT_VERSION,
+                             .a = member->restored_step,
+                             .b = (int64_t)part->offset};
+    wire_send(member->process->socket, head, text, text ? strlen(text) : 0, fds,
+              part->base ? 4 : 1);
+    close(spill_fd);
     free(text);
     member->is_welcomed = true;
     /* `onward stacks` and the search for stopped processes look at this process. */
@@ -214,6 +232,7 @@ static bool pause_in_meeting(void *context, uint32_t turn)
         member->process,
         (int64_t)FIRST_PAUSE_NS << (turn / 4 < MOST_DOUBLINGS ? turn / 4 : MOST_DOUBLINGS), false);
     look_at_end(member);
+    room_watch(&member->room, member->process->pid);
     return poll_task(member);
 }
 
@@ -301,6 +320,7 @@ static bool await_message(struct member *member, enum script_message kind)
         has_ended = process->has_ended;
         /* A long evaluation may follow a saved step, and must not delay the commit. */
         worker_checkpoint_report(member->ow);
+        room_watch(&member->room, process->pid);
         if (!member->has_stepped)
             rest(member, false);
         /* --hang is chosen for steps. A setup may be silent for longer, as in its imports. */
@@ -322,6 +342,51 @@ static bool await_message(struct member *member, enum script_message kind)
     return false;
 }
 
+/* Returns the file for the snapshot that is due, or NULL. A new copy would displace the one that a
+ * second attempt needs, so it waits until the restore is verified. A large copy is left to a
+ * checkpoint that follows soon, because that one could find no file otherwise. */
+static struct snapshot_file *take_file(struct member *member, struct script_target *target)
+{
+    struct onward *ow = member->ow;
+    struct copies_outlook outlook = copies_outlook(ow);
+    int64_t steps_left = worker_checkpoint_step(ow) - ow->complete_step;
+    bool gives_way = member->room.is_large && steps_left > 0 && steps_left <= outlook.interval / 2;
+    bool copies = copies_are_due(ow) && member->is_verified &&
+                  (outlook.is_each_step || (member->has_room && !gives_way));
+    if (!copies && !worker_checkpoint_is_due(ow))
+        return NULL;
+    return room_take(&member->room,
+                     !worker_checkpoint_is_due(ow) ? ROOM_FOR_COPY
+                     : worker_checkpoint_stops(ow) ? ROOM_AT_ANY_COST
+                                                   : ROOM_FOR_CHECKPOINT,
+                     member->is_verified, target);
+}
+
+/* A copy that takes longer than a step must not hold up the script. The script can run ahead of its
+ * member meanwhile, unless one of the next steps has to be saved. */
+static bool may_run_ahead(const struct member *member)
+{
+    const struct onward *ow = member->ow;
+    int64_t steps_left = worker_checkpoint_step(ow) - ow->complete_step;
+    if (member->room.is_large)
+        return !copies_outlook(ow).is_each_step && (steps_left <= 0 || steps_left > NEAR_STEPS);
+    return (worker_checkpoint_step(ow) < 0 || steps_left > SOON_STEPS) &&
+           ow->complete_step - ow->state->copies.begin_step >= SOON_STEPS;
+}
+
+static void await_snapshot(struct member *member, int64_t values[MEET_COUNT])
+{
+    const struct wire_message *saved = &member->message;
+    if (!await_message(member, SCRIPT_SAVED) || saved->head.code == SCRIPT_SAVED_NOTHING)
+        return;
+    if (saved->size == sizeof member->file->pinned_bytes)
+        memcpy(&member->file->pinned_bytes, saved->bytes, saved->size);
+    values[MEET_LACKS_SNAPSHOT] = 0;
+    values[MEET_LACKS_BYTES] = saved->head.code == SCRIPT_SAVED_TABLE;
+    values[MEET_IS_SHARD] = member->file->tier == STORAGE_NOWHERE;
+    values[MEET_FILLING_NS] = saved->head.b;
+}
+
 /* Answers a script that has ended a step, and takes its snapshot if one is due. Returns whether the
  * script waits for SCRIPT_GO. */
 static bool serve_step(struct member *member, int64_t values[MEET_COUNT])
@@ -338,26 +403,24 @@ static bool serve_step(struct member *member, int64_t values[MEET_COUNT])
     begin_first_step(member);
     if (!advance(member, OWN_STATE_WANTED))
         return false;
-    /* A new copy would displace the one that a second attempt needs. */
-    bool is_due = (copies_are_due(ow) && member->is_verified) || worker_checkpoint_is_due(ow);
-    bool saves = step.code == 1 && !member->is_apart && is_due;
-    bool holds = saves && worker_checkpoint_is_due(ow) && worker_checkpoint_stops(ow);
+    struct script_target target;
+    member->file = step.code == 1 && !member->is_apart ? take_file(member, &target) : NULL;
+    bool holds = member->file && worker_checkpoint_is_due(ow) && worker_checkpoint_stops(ow);
     int64_t ordered = worker_checkpoint_step(ow);
     bool is_ordered_soon = ordered >= 0 && ordered <= ow->complete_step + SOON_STEPS;
-    /* Copies that are this far apart take longer than a step. The script can run ahead meanwhile,
-     * since none of the next steps has to be saved. */
-    bool runs_ahead =
-        !is_ordered_soon && ow->complete_step - ow->state->copies.begin_step >= SOON_STEPS;
-    answer(member, (struct wire_head){.kind = saves ? SCRIPT_SAVE : SCRIPT_GO,
-                                      .code = saves && runs_ahead,
-                                      .a = step.a,
-                                      .b = saves ? holds : copies_are_due(ow) || is_ordered_soon});
     values[MEET_PLACE] = step.b;
     values[MEET_NEGATED_PLACE] = -step.b;
-    if (saves && await_message(member, SCRIPT_SAVED) && member->message.head.code == 1) {
-        values[MEET_LACKS_SNAPSHOT] = 0;
-        values[MEET_FILLING_NS] = member->message.head.b;
+    if (!member->file) {
+        answer(member, (struct wire_head){.kind = SCRIPT_GO,
+                                          .a = step.a,
+                                          .b = copies_are_due(ow) || is_ordered_soon});
+        return false;
     }
+    const int fds[] = {member->file->fd, member->snapshot.roles_fd};
+    struct wire_head head = {
+        .kind = SCRIPT_SAVE, .code = !holds && may_run_ahead(member), .a = step.a, .b = holds};
+    wire_send(member->process->socket, head, &target, sizeof target, fds, 2);
+    await_snapshot(member, values);
     return holds;
 }
 
@@ -425,6 +488,55 @@ static void note_verified(struct member *member, const int64_t values[MEET_COUNT
     member->retries.attempt = 0;
 }
 
+/* Returns whether the snapshots of all ranks make a whole state, which the runtime then has. */
+static bool lend_snapshot(struct member *member, const int64_t values[MEET_COUNT])
+{
+    struct onward *ow = member->ow;
+    struct snapshot_file *file = member->file;
+    uint64_t offset = member->room.files.offset, file_bytes = 0;
+    int64_t filled_ns = clock_ns();
+    bool is_whole = !values[MEET_LACKS_BYTES];
+    if (!check(member, snapshot_file_map(file, &file_bytes, &ow->error)))
+        return false;
+    struct script_part *part = (struct script_part *)(file->bytes + offset);
+    if (!check(member, snapshot_reduce(&member->snapshot, ow, &member->team, part,
+                                       file_bytes > offset ? file_bytes - offset : 0, &is_whole)))
+        return false;
+    int64_t wants_plan = room_wants_plan(&member->room, member->snapshot.next_bytes);
+    member->is_over |=
+        !team_max(&member->team, &wants_plan, 1) ||
+        (wants_plan && !room_plan(&member->room, &member->team, member->snapshot.next_bytes));
+    if (!is_whole || member->is_over)
+        return false;
+    /* The snapshot of a large checkpoint is a copy for nothing. */
+    if (member->room.is_large && values[MEET_GOES_ON] && !values[MEET_IS_UNVERIFIED] &&
+        !values[MEET_IS_SHARD])
+        copies_advance(ow);
+    own_state_lend(ow,
+                   &(struct own_loan){.bytes = part,
+                                      .size = part->size,
+                                      .file = {file->fd, file->path, offset, file->pinned_bytes},
+                                      .filling_ns = values[MEET_FILLING_NS],
+                                      .filled_ns = filled_ns,
+                                      .is_shard = file->tier == STORAGE_NOWHERE,
+                                      .gets_no_copy = values[MEET_IS_SHARD],
+                                      .is_large = member->room.is_large});
+    return true;
+}
+
+/* All scripts have loaded their states by the first meeting. */
+static void keep_room(struct member *member, const int64_t values[MEET_COUNT])
+{
+    snapshot_end_restore(&member->snapshot);
+    if (worker_shared_flight(member->ow).bytes == 0)
+        own_state_drop_restored(member->ow);
+    if (values[MEET_WANTS_PLAN])
+        member->is_over |= !room_plan(&member->room, &member->team, member->snapshot.next_bytes);
+    member->has_room =
+        !values[MEET_LACKS_ROOM] &&
+        !(member->room.is_large && (values[MEET_WANTS_PLAN] || !values[MEET_LACKS_SNAPSHOT]));
+}
+
 /* Returns false if no step follows. */
 static bool follow_step(struct member *member)
 {
@@ -432,7 +544,9 @@ static bool follow_step(struct member *member)
     bool runs = await_message(member, SCRIPT_STEP);
     int64_t values[MEET_COUNT] = {runs, member->is_stopped, true, INT64_MIN, INT64_MIN, 0, 0};
     bool holds = runs && serve_step(member, values);
-    uint64_t size = 0;
+    values[MEET_WANTS_PLAN] = room_wants_plan(&member->room, member->snapshot.next_bytes);
+    values[MEET_LACKS_ROOM] =
+        member->is_verified ? !room_prepare(&member->room) : member->room.is_large;
     values[MEET_GOES_ON] = !holds;
     values[MEET_IS_UNVERIFIED] = !member->is_verified;
     if (member->is_over || !team_max(&member->team, values, MEET_COUNT))
@@ -451,16 +565,18 @@ static bool follow_step(struct member *member)
         worker_checkpoint_note_gone_on(ow);
     else
         worker_checkpoint_note_together(ow);
-    bool has_state = !values[MEET_LACKS_SNAPSHOT] && !member->is_apart;
+    keep_room(member, values);
+    bool has_state = !values[MEET_LACKS_SNAPSHOT] && !member->is_apart && !member->is_over &&
+                     lend_snapshot(member, values);
     if (!has_state)
         own_state_pass(ow);
-    else if (check(member, snapshot_reduce(&member->snapshot, &member->team, ow->role.rank,
-                                           ow->role.size, &size, &ow->error)))
-        own_state_lend(ow, member->snapshot.bytes, size, values[MEET_FILLING_NS]);
     if (has_state && !values[MEET_GOES_ON] && !member->is_over)
         stop_with_witnesses(member);
     else if (advance(member, ONWARD_STEP) && holds)
         answer(member, (struct wire_head){.kind = SCRIPT_GO, .a = ow->complete_step});
+    if (member->file)
+        member->file->is_handed_out = false;
+    member->file = NULL;
     return !member->is_over;
 }
 
@@ -510,18 +626,16 @@ static bool start(struct member *member, struct gang_order *order)
     int64_t port = ow->role.rank > 0 ? 0 : settings->port ? settings->port : gang_free_port();
     member->restored_bytes = part ? member->restored_bytes : 0;
     if (!check(member, snapshot_open(&member->snapshot, &ow->error)) ||
+        !check(member, room_open(&member->room, ow, &ow->error)) ||
         !team_max(&member->team, &port, 1))
         return false;
     order->port = (uint32_t)port;
     return check(member, rank_process_begin(member->process, ow->run.path, order, &ow->error)) &&
-           (!part || check(member, snapshot_restore(&member->snapshot, &member->team, ow->role.rank,
-                                                    ow->role.size, part, member->restored_bytes,
-                                                    &ow->error))) &&
+           (!part || check(member, snapshot_restore(&member->snapshot, ow, &member->team, part,
+                                                    member->restored_bytes)))
+ &&
            (!member->process->is_of_step ||
-            check(member, step_rank_publish_files(
-                              &member->process->step, ow->run.path, ow->role.rank,
-                              part ? (const struct script_part *)member->snapshot.bytes : NULL,
-                              &ow->error)));
+            check(member, step_rank_publish_files(&member->process->step, ow->run.path, ow->role.rank, part, &ow->error)));
 }
 
 void member_work(struct onward *ow, struct rank_process *process, struct retries retries)
@@ -533,6 +647,7 @@ void member_work(struct onward *ow, struct rank_process *process, struct retries
                              .process = process,
                              .retries = retries,
                              .team = {ow->role.comm, pause_in_meeting, &member},
+                             .has_room = true,
                              .alive_s = clock_now_s(),
                              .is_verified = ow->complete_step == 0,
                              .restored_step = ow->complete_step};
@@ -545,6 +660,7 @@ void member_work(struct onward *ow, struct rank_process *process, struct retries
             ;
     await_step_end(&member);
     rank_process_close(process, false);
+    snapshot_files_close(&member.room.files);
     atomic_store(&ow->marks.now.program, 0);
     if (!member.is_over)
         onward_finish(ow);

@@ -3,6 +3,8 @@
 #ifndef TORCHRUN_PROTOCOL_H
 #define TORCHRUN_PROTOCOL_H
 
+#include <stdint.h>
+
 #include "base/job_step.h"
 
 /* The launcher sets this for the members, beside the variables of base/job_step.h. */
@@ -11,20 +13,23 @@
 /* With this the user accepts a restore that differs. */
 #define SCRIPT_UNCHECKED_VARIABLE "ONWARD_UNCHECKED"
 
-enum { SCRIPT_VERSION = 1, SCRIPT_TEXT_BYTES = 960 };
+enum { SCRIPT_VERSION = 2, SCRIPT_TEXT_BYTES = 960 };
 
 enum script_message {
     /* From the member. */
-    SCRIPT_WELCOME = 1, /* code: SCRIPT_VERSION; a: the restored step; JSON; the snapshot's file */
+    SCRIPT_WELCOME = 1, /* code: SCRIPT_VERSION; a: the restored step; JSON; the file for spills.
+ A restore adds the part, which begins at byte b, the roles, and the fetched blobs */
     SCRIPT_GO,          /* answers SCRIPT_STEP; a: its step; b: a save is due soon */
     SCRIPT_SAVE,    /* the same, and asks for a snapshot; b: the script then waits for SCRIPT_GO;
-                       code: 1 if it waits for no answer until the member has written the copy */
+                       code: 1 if it waits for no answer until the member has written the copy;
+ struct script_target; two files: the snapshot, and the roles */
     SCRIPT_WITNESS, /* comes in place of that SCRIPT_GO: all ranks have their snapshot for a stop */
     /* From the script. */
     SCRIPT_ARRIVED = 16, /* A restoring script has loaded its state. */
     SCRIPT_STEP,         /* a: the step that is complete; b: a checksum of the place; code: 1 if the
                             script can save and waits for the answer; the loss as a double */
-    SCRIPT_SAVED,        /* a: the step; b: the nanoseconds that it took; code: 0 if it failed */
+    SCRIPT_SAVED,        /* a: the step; b: the nanoseconds that it took; code: enum script_saved;
+ the bytes of the file that a GPU has pinned, as a uint64_t */
     SCRIPT_ALIVE,        /* A loop turns, although no step ends. */
     SCRIPT_WARNING,      /* the text; code: 1 if it names something that a restart would miss */
     SCRIPT_VERIFIED,     /* The steps behind the restore have repeated. */
@@ -34,6 +39,31 @@ enum script_message {
                      and where; code: enum script_stage; a: its exit status */
     SCRIPT_WITNESSED, /* The script computes no further witness step. */
     SCRIPT_ENDS       /* A rank of a job step is about to exit with status 0. */
+};
+
+enum script_saved { SCRIPT_SAVED_NOTHING, SCRIPT_SAVED_STATE, SCRIPT_SAVED_TABLE };
+
+/* Where and how a script writes its snapshot. */
+struct script_target {
+    uint64_t offset;     /* of the part in the file */
+    uint64_t most_bytes; /* Of a larger part the script writes only the table. */
+    uint64_t
+        dirty_bytes;     /* The script syncs after so many; 0: the file is in memory, and mapped. */
+    uint64_t generation; /* changes when the member has given up an earlier file */
+};
+
+/* Below this size a script writes all blobs, and its member looks for equal ones. */
+enum { SCRIPT_LARGE_STATE_BYTES = 32 << 20 };
+
+/* The file of roles has one entry for each blob of the newest part. */
+enum script_role {
+    SCRIPT_OWNS,   /* No other blob is equal. */
+    SCRIPT_STORES, /* The rank writes the blob for all, with a digest. */
+    SCRIPT_OMITS   /* The rank writes only the digest. */
+};
+struct script_blob_role {
+    uint64_t size, role;
+    uint64_t fetched_offset; /* of an omitted blob, in a restore */
 };
 
 enum script_stage {

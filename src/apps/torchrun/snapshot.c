@@ -2,25 +2,29 @@
 #include "apps/torchrun/snapshot.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "apps/torchrun/protocol.h"
+#include "runtime/state/host_room.h"
+#include "store/io/file.h"
 #include "store/io/hash.h"
 
 /* Each rank learns of all ranks' large blobs. Smaller ones are not worth an entry in that list. */
 enum { LARGE_BYTES = 16384 };
 
-/* One large blob of some rank. */
+/* A blob of some rank that has a digest. */
 struct holding {
     uint64_t digest[2], size; /* size 0: the entry is unused */
     uint64_t index;           /* in its rank's table */
     int32_t rank, is_stored;
 };
 
-/* The large blobs of all ranks. Equal ones are adjacent, in the same order on every rank. */
+/* Those blobs of all ranks. Equal ones are adjacent, in the same order on every rank. */
 struct holdings {
     struct holding *list;
     size_t count;
@@ -28,29 +32,10 @@ struct holdings {
 
 int snapshot_open(struct snapshot *snapshot, struct error *error)
 {
-    *snapshot = (struct snapshot){.fd = memfd_create("onward-snapshot", MFD_CLOEXEC)};
-    return snapshot->fd >= 0
+    *snapshot = (struct snapshot){memfd_create("onward-roles", MFD_CLOEXEC), -1, 0};
+    return snapshot->roles_fd >= 0
                ? ONWARD_OK
                : error_set_errno(error, ONWARD_ERR_MEMORY, errno, "the memory for a rank's state");
-}
-
-static int map(struct snapshot *snapshot, struct error *error)
-{
-    struct stat status;
-    if (fstat(snapshot->fd, &status) != 0)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "the memory for a rank's state");
-    if ((uint64_t)status.st_size == snapshot->mapped_bytes)
-        return ONWARD_OK;
-    if (snapshot->bytes)
-        munmap(snapshot->bytes, snapshot->mapped_bytes);
-    void *bytes =
-        mmap(NULL, (size_t)status.st_size, PROT_READ | PROT_WRITE, MAP_SHARED, snapshot->fd, 0);
-    snapshot->bytes = bytes == MAP_FAILED ? NULL : bytes;
-    snapshot->mapped_bytes = snapshot->bytes ? (uint64_t)status.st_size : 0;
-    return snapshot->bytes
-               ? ONWARD_OK
-               : error_set_errno(error, ONWARD_ERR_MEMORY, errno, "%lld bytes for a rank's state",
-                                 (long long)status.st_size);
 }
 
 static bool has_same_bytes(const struct holding *one, const struct holding *other)
@@ -72,13 +57,18 @@ static int compare_holdings(const void *left, const void *right)
     return 0;
 }
 
+static bool has_digest(const struct script_blob *blob)
+{
+    return blob->size > 0 && (blob->digest[0] || blob->digest[1]);
+}
+
 /* The caller frees all->list, also after an error. */
 static int gather_holdings(const struct script_part *part, const struct team *team, int rank,
                            int ranks, struct holdings *all, struct error *error)
 {
     int64_t most = 0, count = 0;
     for (uint64_t i = 0; i < part->blob_count; i++)
-        most += part->blobs[i].size >= LARGE_BYTES;
+        most += has_digest(&part->blobs[i]);
     if (!team_max(team, &most, 1))
         return ONWARD_ERR_LOST;
     struct holding *own =
@@ -92,7 +82,7 @@ static int gather_holdings(const struct script_part *part, const struct team *te
     }
     for (uint64_t i = 0; i < part->blob_count; i++) {
         const struct script_blob *blob = &part->blobs[i];
-        if (blob->size >= LARGE_BYTES)
+        if (has_digest(blob))
             own[count++] = (struct holding){
                 {blob->digest[0], blob->digest[1]}, blob->size, i, rank, blob->offset != 0};
     }
@@ -137,122 +127,271 @@ static void close_gaps(struct script_part *part)
     part->size = align(end) < part->size ? align(end) : part->size;
 }
 
-/* The digest chooses the rank that stores a blob, so all ranks write about equally much. */
-int snapshot_reduce(struct snapshot *snapshot, const struct team *team, int rank, int ranks,
-                    uint64_t *size, struct error *error)
+static bool is_small(const struct script_part *part)
 {
-    struct holdings all = {0};
-    int code = map(snapshot, error);
-    if (code != ONWARD_OK)
-        return code;
-    struct script_part *part = (struct script_part *)snapshot->bytes;
-    if (!script_part_is_whole(part, snapshot->mapped_bytes))
-        return error_set(error, ONWARD_ERR_CORRUPT,
-                         "the script's state: expected the format \"%s\"", SCRIPT_PART_MAGIC);
+    uint64_t bytes = 0;
+    for (uint64_t i = 0; i < part->blob_count && bytes < SCRIPT_LARGE_STATE_BYTES; i++)
+        bytes += part->blobs[i].size < INT64_MAX ? part->blobs[i].size : INT64_MAX;
+    return bytes < SCRIPT_LARGE_STATE_BYTES;
+}
+
+static void add_digests(struct script_part *part)
+{
     for (struct script_blob *blob = part->blobs; blob < part->blobs + part->blob_count; blob++) {
-        if (blob->size < LARGE_BYTES)
+        if (blob->size < LARGE_BYTES || blob->offset == 0)
             continue;
-        XXH128_hash_t digest = XXH3_128bits(snapshot->bytes + blob->offset, blob->size);
+        XXH128_hash_t digest = XXH3_128bits((char *)part + blob->offset, blob->size);
         blob->digest[0] = digest.low64;
         blob->digest[1] = digest.high64;
     }
-    code = gather_holdings(part, team, rank, ranks, &all, error);
-    for (size_t first = 0, count; code == ONWARD_OK && first < all.count; first += count) {
-        const struct holding *equal = &all.list[first];
-        count = count_equal(&all, first);
-        for (size_t i = 0; equal->size > 0 && i < count; i++)
-            if (equal[i].rank == rank && i != equal->digest[1] % count)
-                part->blobs[equal[i].index].offset = 0;
-    }
-    free(all.list);
-    close_gaps(part);
-    *size = part->size;
-    return code;
 }
 
-/* Gives every blob its room in the snapshot, and copies the bytes that the part has. */
-static int spread(struct snapshot *snapshot, const struct script_part *part, struct error *error)
+/* Returns a role for each blob, or NULL with an error. */
+static struct script_blob_role *begin_roles(const struct script_part *part, struct error *error)
 {
-    uint64_t end = table_end(part);
-    for (uint64_t i = 0; i < part->blob_count && end <= INT64_MAX / 2; i++)
-        end = align(end) +
-              (part->blobs[i].size < INT64_MAX / 2 ? part->blobs[i].size : INT64_MAX / 2);
-    if (ftruncate(snapshot->fd, (off_t)align(end)) != 0)
-        return error_set_errno(error, ONWARD_ERR_MEMORY, errno, "the memory for a rank's state");
-    int code = map(snapshot, error);
-    if (code != ONWARD_OK)
-        return code;
-    struct script_part *whole = memcpy(snapshot->bytes, part, table_end(part));
-    whole->size = align(end);
-    end = table_end(part);
-    for (uint64_t i = 0; i < part->blob_count; i++) {
-        whole->blobs[i].offset = align(end);
-        end = align(end) + part->blobs[i].size;
-        if (part->blobs[i].offset != 0)
-            memcpy(snapshot->bytes + whole->blobs[i].offset,
-                   (const char *)part + part->blobs[i].offset, part->blobs[i].size);
-    }
-    return ONWARD_OK;
+    struct script_blob_role *roles = calloc(part->blob_count + 1, sizeof *roles);
+    if (!roles)
+        error_set(error, ONWARD_ERR_MEMORY, "no memory for the roles of a rank's tensors");
+    for (uint64_t i = 0; roles && i < part->blob_count; i++)
+        roles[i].size = part->blobs[i].size;
+    return roles;
 }
 
-/* Lists this rank's transfers in one group of equal blobs. Returns false if nobody has the bytes.
- */
-static bool plan_transfers(const struct holding *equal, size_t count, int rank, char *bytes,
-                           struct team_transfer *transfers, size_t *transfer_count)
+static int write_roles(struct snapshot *snapshot, const struct script_part *part,
+                       const struct script_blob_role *roles, struct error *error)
 {
-    const struct script_blob *blobs = ((const struct script_part *)bytes)->blobs;
-    const struct holding *source = equal;
-    while (source < equal + count && !source->is_stored)
-        source++;
-    if (source == equal + count)
-        return false;
-    for (const struct holding *each = equal; each < equal + count; each++) {
-        if (!each->is_stored && source->rank == rank)
-            transfers[(*transfer_count)++] = (struct team_transfer){
-                each->rank, true, bytes + blobs[source->index].offset, each->size};
-        if (!each->is_stored && each->rank == rank)
-            transfers[(*transfer_count)++] = (struct team_transfer){
-                source->rank, false, bytes + blobs[each->index].offset, each->size};
-    }
-    return true;
+    size_t bytes = part->blob_count * sizeof *roles;
+    bool writes_all = is_small(part);
+    snapshot->next_bytes = align(table_end(part));
+    for (uint64_t i = 0; i < part->blob_count; i++)
+        snapshot->next_bytes +=
+            writes_all || roles[i].role != SCRIPT_OMITS ? align(roles[i].size) : 0;
+    if (ftruncate(snapshot->roles_fd, (off_t)bytes) != 0)
+        return error_set_errno(error, ONWARD_ERR_MEMORY, errno, "the roles of a rank's tensors");
+    return file_write_at(snapshot->roles_fd, roles, bytes, 0, "the roles of a rank's tensors",
+                         error);
 }
 
-static int fetch(struct snapshot *snapshot, const struct team *team, int rank,
-                 const struct holdings *all, struct error *error)
+/* Returns the first of some equal blobs whose bytes a rank has, or NULL. */
+static const struct holding *find_stored(const struct holding *equal, size_t count)
 {
-    size_t transfer_count = 0;
-    struct team_transfer *transfers = calloc(2 * all->count + 1, sizeof *transfers);
-    if (!transfers)
-        return error_set(error, ONWARD_ERR_MEMORY, "no memory to fetch the tensors of other ranks");
-    int code = ONWARD_OK;
-    for (size_t first = 0, count; code == ONWARD_OK && first < all->count; first += count) {
+    for (size_t i = 0; i < count; i++)
+        if (equal[i].is_stored)
+            return &equal[i];
+    return NULL;
+}
+
+static bool lacks_any(const struct holdings *all)
+{
+    for (size_t first = 0, count; first < all->count; first += count) {
         count = count_equal(all, first);
-        if (all->list[first].size > 0 &&
-            !plan_transfers(&all->list[first], count, rank, snapshot->bytes, transfers,
-                            &transfer_count))
-            code = error_set(
-                error, ONWARD_ERR_CORRUPT,
-                "the saved state lacks a tensor of rank %d: expected it in the part of some rank",
-                all->list[first].rank);
+        if (all->list[first].size > 0 && !find_stored(&all->list[first], count))
+            return true;
     }
-    if (code == ONWARD_OK && !team_exchange(team, transfers, transfer_count))
-        code = ONWARD_ERR_LOST;
-    free(transfers);
-    return code;
+    return false;
 }
 
-int snapshot_restore(struct snapshot *snapshot, const struct team *team, int rank, int ranks,
-                     const void *part, uint64_t size, struct error *error)
+/* A stored blob stays where it is, so the parts keep their sizes. Among equal candidates the rank
+ * with the lightest load stores it. After a snapshot that was not whole no stored blob is given up,
+ * so that a few attempts always lead to a whole one. */
+static void give_roles(const struct holding *equal, size_t count, int rank, bool is_whole,
+                       uint64_t *loads, struct script_blob_role *roles)
+{
+    const struct holding *chosen = equal;
+    for (const struct holding *each = equal; each < equal + count; each++)
+        if (each->is_stored != chosen->is_stored ? each->is_stored
+                                                 : loads[each->rank] < loads[chosen->rank])
+            chosen = each;
+    loads[chosen->rank] += chosen->size;
+    for (const struct holding *each = equal; count > 1 && each < equal + count; each++)
+        if (each->rank == rank)
+            roles[each->index].role =
+                each == chosen || (each->is_stored && !is_whole) ? SCRIPT_STORES : SCRIPT_OMITS;
+}
+
+static void drop_omitted(struct script_part *part, const struct script_blob_role *roles)
+{
+    for (uint64_t i = 0; i < part->blob_count; i++)
+        if (roles[i].role == SCRIPT_OMITS)
+            part->blobs[i].offset = 0;
+        else if (roles[i].role == SCRIPT_OWNS)
+            memset(part->blobs[i].digest, 0, sizeof part->blobs[i].digest);
+    close_gaps(part);
+}
+
+int snapshot_reduce(struct snapshot *snapshot, struct onward *ow, const struct team *team,
+                    struct script_part *part, uint64_t room_bytes, bool *is_whole)
 {
     struct holdings all = {0};
-    if (!script_part_is_whole(part, size))
-        return error_set(error, ONWARD_ERR_CORRUPT, "the saved state: expected the format \"%s\"",
-                         SCRIPT_PART_MAGIC);
-    int code = spread(snapshot, part, error);
+    if (!script_part_is_whole(part, room_bytes))
+        return error_set(&ow->error, ONWARD_ERR_CORRUPT,
+                         "the script's state: expected the format \"%s\"", SCRIPT_PART_MAGIC);
+    if (is_small(part))
+        add_digests(part);
+    uint64_t *loads = calloc((size_t)ow->role.size, sizeof *loads);
+    struct script_blob_role *roles = begin_roles(part, &ow->error);
+    int code = roles && loads
+                   ? gather_holdings(part, team, ow->role.rank, ow->role.size, &all, &ow->error)
+                   : error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to compare the ranks");
+    *is_whole = *is_whole && code == ONWARD_OK && !lacks_any(&all);
+    for (size_t first = 0, count; code == ONWARD_OK && first < all.count; first += count) {
+        count = count_equal(&all, first);
+        if (all.list[first].size > 0)
+            give_roles(&all.list[first], count, ow->role.rank, *is_whole, loads, roles);
+    }
+    if (*is_whole)
+        drop_omitted(part, roles);
     if (code == ONWARD_OK)
-        code = gather_holdings(part, team, rank, ranks, &all, error);
-    if (code == ONWARD_OK)
-        code = fetch(snapshot, team, rank, &all, error);
+        code = write_roles(snapshot, part, roles, &ow->error);
     free(all.list);
+    free(roles);
+    free(loads);
     return code;
+}
+
+/* ---- a restore ---- */
+
+struct fetching {
+    struct onward *ow;
+    const struct script_part *part;
+    struct holdings all;
+    struct script_blob_role *roles;
+    int32_t *heads; /* for each rank, the first rank of its host */
+    size_t *served; /* for each such rank, one more than the last group that it has been given */
+    char *fetched;  /* NULL while only the sizes are summed */
+    uint64_t bytes; /* of the fetched blobs so far */
+    struct team_transfer *transfers;
+    size_t transfer_count;
+};
+
+static void find_heads(const struct onward *ow, int32_t *heads)
+{
+    const struct seat *before = NULL;
+    for (int32_t rank = 0; rank < ow->role.size; rank++) {
+        const struct seat *seat = seats_of_rank(&ow->seats, rank);
+        heads[rank] = before && !strcmp(before->host, seat->host) ? heads[rank - 1] : rank;
+        before = seat;
+    }
+}
+
+/* Plans one group of equal blobs. Of each host, the first rank that lacks the blob receives it. */
+static void plan_group(struct fetching *fetching, size_t first, size_t count)
+{
+    const struct holding *equal = &fetching->all.list[first], *source = find_stored(equal, count);
+    int rank = fetching->ow->role.rank;
+    for (const struct holding *each = equal; each < equal + count; each++) {
+        int32_t head = fetching->heads[each->rank];
+        if (each->rank == rank)
+            fetching->roles[each->index] = (struct script_blob_role){each->size,
+                                                                     !each->is_stored ? SCRIPT_OMITS
+                                                                     : count > 1 ? SCRIPT_STORES
+                                                                                 : SCRIPT_OWNS,
+                                                                     fetching->bytes};
+        if (each->is_stored || fetching->served[head] == first + 1)
+            continue;
+        fetching->served[head] = first + 1;
+        if (fetching->fetched && source->rank == rank)
+            fetching->transfers[fetching->transfer_count++] = (struct team_transfer){
+                each->rank, true,
+                (char *)fetching->part + fetching->part->blobs[source->index].offset, each->size};
+        if (fetching->fetched && each->rank == rank)
+            fetching->transfers[fetching->transfer_count++] = (struct team_transfer){
+                source->rank, false, fetching->fetched + fetching->bytes, each->size};
+    }
+    if (fetching->served[fetching->heads[rank]] == first + 1)
+        fetching->bytes += align(equal->size);
+}
+
+static void plan_fetching(struct fetching *fetching)
+{
+    fetching->bytes = 0;
+    memset(fetching->served, 0, (size_t)fetching->ow->role.size * sizeof *fetching->served);
+    for (size_t first = 0, count; first < fetching->all.count; first += count) {
+        count = count_equal(&fetching->all, first);
+        if (fetching->all.list[first].size > 0)
+            plan_group(fetching, first, count);
+    }
+}
+
+/* The first rank of a host makes the file, which has no name. The others open it through /proc. */
+static int share_file(struct snapshot *snapshot, const struct fetching *fetching,
+                      const struct team *team)
+{
+    struct onward *ow = fetching->ow;
+    char path[64];
+    int32_t head = fetching->heads[ow->role.rank];
+    uint64_t bytes = fetching->bytes + 1;
+    if (head == ow->role.rank &&
+        (snapshot->fetched_fd = host_room_open_scratch(ow, bytes, bytes, &ow->error)) < 0)
+        return ONWARD_ERR_MEMORY;
+    int32_t own[] = {getpid(), snapshot->fetched_fd};
+    int32_t *all = calloc((size_t)ow->role.size, sizeof own);
+    if (!all)
+        return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to restore the ranks");
+    int code = team_gather_all(team, own, sizeof own, all) ? ONWARD_OK : ONWARD_ERR_LOST;
+    snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)all[2 * head], (int)all[2 * head + 1]);
+    free(all);
+    if (code == ONWARD_OK && head != ow->role.rank &&
+        (snapshot->fetched_fd = open(path, O_RDWR | O_CLOEXEC)) < 0)
+        return error_set_errno(&ow->error, ONWARD_ERR_IO, errno,
+                               "%s: expected the restored state of rank %d", path, (int)head);
+    return code;
+}
+
+static int fetch(struct snapshot *snapshot, struct fetching *fetching, const struct team *team)
+{
+    struct onward *ow = fetching->ow;
+    int64_t nothing = 0;
+    find_heads(ow, fetching->heads);
+    plan_fetching(fetching);
+    uint64_t bytes = fetching->bytes + 1;
+    int code = share_file(snapshot, fetching, team);
+    if (code != ONWARD_OK)
+        return code;
+    fetching->fetched =
+        mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, snapshot->fetched_fd, 0);
+    if (fetching->fetched == MAP_FAILED)
+        return error_set_errno(&ow->error, ONWARD_ERR_MEMORY, errno, "the tensors of other ranks");
+    plan_fetching(fetching);
+    /* A script also reads the blobs that other ranks of its host receive. */
+    bool is_done = team_exchange(team, fetching->transfers, fetching->transfer_count) &&
+                   team_max(team, &nothing, 1);
+    munmap(fetching->fetched, bytes);
+    return is_done ? write_roles(snapshot, fetching->part, fetching->roles, &ow->error)
+                   : ONWARD_ERR_LOST;
+}
+
+int snapshot_restore(struct snapshot *snapshot, struct onward *ow, const struct team *team,
+                     const struct script_part *part, uint64_t room_bytes)
+{
+    struct fetching fetching = {.ow = ow, .part = part};
+    if (!script_part_is_whole(part, room_bytes))
+        return error_set(&ow->error, ONWARD_ERR_CORRUPT,
+                         "the saved state: expected the format \"%s\"", SCRIPT_PART_MAGIC);
+    int code = gather_holdings(part, team, ow->role.rank, ow->role.size, &fetching.all, &ow->error);
+    if (code == ONWARD_OK && lacks_any(&fetching.all))
+        code = error_set(&ow->error, ONWARD_ERR_CORRUPT,
+                         "the saved state lacks a tensor: expected it in the part of some rank");
+    fetching.roles = begin_roles(part, NULL);
+    fetching.heads = calloc((size_t)ow->role.size, sizeof *fetching.heads);
+    fetching.served = calloc((size_t)ow->role.size, sizeof *fetching.served);
+    fetching.transfers = calloc(2 * fetching.all.count + 1, sizeof *fetching.transfers);
+    if (code == ONWARD_OK)
+        code = fetching.roles && fetching.heads && fetching.served && fetching.transfers
+                   ? fetch(snapshot, &fetching, team)
+                   : error_set(&ow->error, ONWARD_ERR_MEMORY,
+                               "no memory to fetch the tensors of other ranks");
+    free(fetching.all.list);
+    free(fetching.roles);
+    free(fetching.heads);
+    free(fetching.served);
+    free(fetching.transfers);
+    return code;
+}
+
+void snapshot_end_restore(struct snapshot *snapshot)
+{
+    if (snapshot->fetched_fd >= 0)
+        close(snapshot->fetched_fd);
+    snapshot->fetched_fd = -1;
 }

@@ -1,30 +1,36 @@
-/* snapshot.h - the memory in which a script hands over its state, and gets it back.
+/* snapshot.h - keeps the blobs that are equal on several ranks only once.
  *
- * A snapshot is a head, a table of blobs, and their bytes. The member does not know what the blobs
- * mean. It only drops the large ones that are equal to a blob of another rank, and fetches them
- * again in a restore. The result is the rank's part of a copy or checkpoint (onward-files(5)). */
+ * A snapshot is a head, a table of blobs, and their bytes: the rank's part of a copy or checkpoint
+ * (onward-files(5)). The member does not know what the blobs mean. The members compare the digests,
+ * and give each blob a role (protocol.h). A script with a large state follows those roles in its
+ * next snapshot, so it never waits for another rank. That snapshot is whole only if some rank has
+ * stored each omitted blob. */
 #ifndef TORCHRUN_SNAPSHOT_H
 #define TORCHRUN_SNAPSHOT_H
 
-#include "base/error.h"
 #include "mpi/team_calls.h"
+#include "runtime/member/handle.h"
 #include "store/checkpoint/script_part.h"
 
 struct snapshot {
-    int fd; /* a file in memory, which the script maps and enlarges */
-    char *bytes;
-    uint64_t mapped_bytes;
+    int roles_fd;
+    int fetched_fd;      /* the omitted blobs of this host's ranks, in a restore; -1: none */
+    uint64_t next_bytes; /* the size of a snapshot that follows the roles */
 };
 
 int snapshot_open(struct snapshot *snapshot, struct error *error);
 
-/* Both functions are collective, and return ONWARD_ERR_LOST if the team gives up. */
+/* Both functions are collective. They return ONWARD_ERR_LOST if the team gives up, and leave the
+ * text of other errors in ow->error. `room_bytes` are readable from `part` on. */
 
-/* Turns what the script has written into a part, in place. *size receives the length. */
-int snapshot_reduce(struct snapshot *snapshot, const struct team *team, int rank, int ranks,
-                    uint64_t *size, struct error *error);
-/* Turns a part into a whole snapshot. */
-int snapshot_restore(struct snapshot *snapshot, const struct team *team, int rank, int ranks,
-                     const void *part, uint64_t size, struct error *error);
+/* Gives the blobs their roles, and drops the omitted ones from the part. *is_whole says at first
+ * whether all ranks have written more than their tables, and then whether the parts are whole. */
+int snapshot_reduce(struct snapshot *snapshot, struct onward *ow, const struct team *team,
+                    struct script_part *part, uint64_t room_bytes, bool *is_whole);
+/* Fetches the blobs that the part omits, once for each host. */
+int snapshot_restore(struct snapshot *snapshot, struct onward *ow, const struct team *team,
+                     const struct script_part *part, uint64_t room_bytes);
+/* Frees the fetched blobs. Call this once all scripts have loaded their states. */
+void snapshot_end_restore(struct snapshot *snapshot);
 
 #endif

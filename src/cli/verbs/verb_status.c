@@ -95,6 +95,16 @@ static void print_flight(const char *level, const struct run_flight *flight, con
         printf("%s: none%s", level, end);
 }
 
+static void print_loss(const char *cause, uint32_t steps, double steps_per_s)
+{
+    char text[PROGRESS_LINE_BYTES];
+    printf("%s %u step%s", cause, steps, steps == 1 ? "" : "s");
+    if (!(steps_per_s > 0) || steps == 0)
+        return;
+    progress_duration(steps / steps_per_s, text, sizeof text);
+    printf(" (%s)", text);
+}
+
 static void print_running(const struct run_status *status)
 {
     char text[PROGRESS_LINE_BYTES];
@@ -107,6 +117,13 @@ static void print_running(const struct run_status *status)
     progress_slow(&status->slow, text, sizeof text);
     if (status->slow.count)
         row("slow", text);
+    if (status->at_risk.is_known) {
+        printf("%-12s ", "at risk");
+        print_loss("a failed process now loses", status->at_risk.process_steps,
+                   status->pace.steps_per_s);
+        print_loss(", a failed host", status->at_risk.host_steps, status->pace.steps_per_s);
+        printf("\n");
+    }
     printf("%-12s ", "in flight");
     print_flight("partner", &status->in_flight.partner, "; ");
     print_flight("shared", &status->in_flight.shared, "\n");
@@ -174,7 +191,7 @@ static void add_status(json_t *root, const struct run_status *status)
     char keys[] = "time incarnation epoch step step_count checkpoint_step workers spares draining "
                   "vacant losses progress eta_s steps_per_s exit_code text metrics host pid "
                   "checkpoint_interval_s checkpoint_reason checkpoint_cost_s failures observed_s "
-                  "stop_in_s in_flight slow_workers slow_removed slow_cost slow";
+                  "stop_in_s in_flight steps_at_risk slow_workers slow_removed slow_cost slow";
     json_t *all = rundir_encode_status(status);
     for (char *rest = keys, *key; (key = strsep(&rest, " ")) != NULL;)
         json_object_set(root, key, json_object_get(all, key));

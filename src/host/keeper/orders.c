@@ -184,9 +184,10 @@ static void part(struct keeper *keeper, const json_t *order)
     keeper->programs = NULL;
     keeper->preloader.pid = 0;
     bool is_clean = kill_all(keeper, 0, true, number(order, "before"));
-    if (is_clean && json_is_true(json_object_get(order, "copies")) &&
+    if (is_clean &&
         rundir_open(keeper->task.base, keeper->task.task, NULL, &rundir, NULL) == ONWARD_OK)
-        clean_copies(rundir, keeper->task.task, keeper->local_directory);
+        (json_is_true(json_object_get(order, "copies")) ? clean_copies : clean_snapshots)(
+            rundir, keeper->task.task, keeper->local_directory);
     rundir_close(rundir);
     orders_tidy(keeper);
     answer(keeper, order, json_object(), is_clean);

@@ -42,6 +42,14 @@ static void add_flight(struct run_flight *sum, const struct run_flight *one)
     sum->bytes += one->bytes;
 }
 
+static uint32_t steps_since(const struct run_status *status, int64_t copied_step)
+{
+    int64_t saved = copied_step > status->checkpoint_step ? copied_step : status->checkpoint_step;
+    int64_t steps = status->step - (saved > 0 ? saved : 0);
+    return steps < 0 ? 0 : steps < UINT32_MAX ? (uint32_t)steps : UINT32_MAX;
+}
+
+/* The workers agree on their copies, and the first one reports most often. */
 void control_fill_flights(const struct onward *ow, struct run_status *status)
 {
     const struct attempt *attempt = &ow->control->attempt;
@@ -49,6 +57,10 @@ void control_fill_flights(const struct onward *ow, struct run_status *status)
         add_flight(&status->in_flight.partner, &attempt->shards[i].partner);
         add_flight(&status->in_flight.shared, &attempt->shards[i].shared);
     }
+    const struct run_copies *copies = attempt->shard_count > 0 ? &attempt->shards[0].copies : NULL;
+    if (copies && copies->are_known)
+        status->at_risk = (struct run_risk){true, steps_since(status, copies->own_step),
+                                            steps_since(status, copies->sent_step)};
 }
 
 /* Returns the sender's shard record, or NULL if the sender is not a worker of this epoch. */
@@ -68,6 +80,7 @@ void control_take_flights(struct onward *ow, const struct message *message)
         return;
     shard->partner = message->partner;
     shard->shared = message->shared;
+    shard->copies = message->copies;
 }
 
 bool control_is_of_attempt(const struct onward *ow, const struct message *message)

@@ -15,6 +15,7 @@ struct worker_shard {
     struct checkpoint_shard shard;
     struct checkpoint_slab *slabs; /* what the shard holds of sharded arrays */
     uint32_t slab_count;
+    struct run_copies copies;
     struct run_flight partner, shared; /* transfers in progress, from the newest report */
 };
 

@@ -116,6 +116,7 @@ void control_write_status(struct onward *ow, const char *state)
     fill_status(ow, status);
     status->in_flight.partner = status->in_flight.shared = (struct run_flight){0};
     status->slow = (struct run_slow){0};
+    status->at_risk = (struct run_risk){0};
     if (strcmp(state, "running") == 0) {
         control_fill_flights(ow, status);
         control_fill_slow(ow, &status->slow);

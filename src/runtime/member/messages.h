@@ -60,7 +60,8 @@ struct message {
     double cost_s;     /* how long the checkpoint held up the step */
     double took_s;     /* how long writing the shard took */
     double stall_s;
-    uint64_t state_sum; /* with a shard: checksum of all replicated state; 0: not known */
+    uint64_t state_sum;       /* with a shard: checksum of all replicated state; 0: not known */
+    struct run_copies copies; /* in a report */
     struct run_flight partner, shared; /* in a report: the worker's transfers in progress */
     struct checkpoint_shard shard;
     struct pace_sample pace;    /* in a report: the times of the steps since the one before */

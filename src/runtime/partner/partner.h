@@ -41,11 +41,12 @@ void partner_stop(struct partner *partner);
 void partner_see_epoch(struct partner *partner, int64_t epoch);
 void partner_own_address(const struct partner *partner, struct partner_address *address);
 
-/* The copies that may be queued ahead of this one at the receiver. They determine the sender's
- * timeout. */
+/* The copies that may be queued ahead of this one at the receiver, which determine the sender's
+ * timeout, and where they go. */
 struct partner_turn {
     uint32_t count;
-    uint64_t bytes; /* the size of the largest copy */
+    uint64_t bytes;   /* the size of the largest copy */
+    bool is_for_disk; /* see store/copies/local_disk.h */
 };
 
 enum partner_state { PARTNER_IDLE, PARTNER_SENDS, PARTNER_FAILED };

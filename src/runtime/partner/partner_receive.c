@@ -15,6 +15,7 @@
 #include "base/background.h"
 #include "base/clock.h"
 #include "runtime/partner/partner_wire.h"
+#include "store/copies/local_disk.h"
 
 enum { POLL_MS = 100, MAX_CALLERS = 32 };
 
@@ -67,10 +68,15 @@ static bool is_older(void *context, const struct saved_file *file)
            id->step != head->drop_below;
 }
 
-static bool put_in_place(struct partner *partner, const char *temporary, const char *path)
+static bool put_in_place(struct partner *partner, const struct copy_id *id, const char *temporary,
+                         const char *path)
 {
     pthread_mutex_lock(&partner->placing);
     bool is_done = !atomic_load(&partner->ended) && rename(temporary, path) == 0;
+    if (is_done && copy_show(&partner->place, id, path, NULL) != ONWARD_OK) {
+        unlink(path);
+        is_done = false;
+    }
     pthread_mutex_unlock(&partner->placing);
     return is_done;
 }
@@ -80,12 +86,14 @@ static bool take_copy(struct partner *partner, int fd, struct partner_head *head
 {
     struct copy_id id = head->id;
     char directory[PATH_MAX], path[PATH_MAX], temporary[PATH_MAX + 32];
+    struct saved_place place = partner->place;
+    place.directory = head->is_for_disk ? local_disk_find() : place.directory;
     id.is_partner = 1;
-    if (saved_directory(&partner->place, true, directory, NULL) != ONWARD_OK ||
-        copy_path(&partner->place, &id, path, NULL) != ONWARD_OK)
+    if (!place.directory || saved_directory(&place, true, directory, NULL) != ONWARD_OK ||
+        copy_path(&place, &id, path, NULL) != ONWARD_OK)
         return false;
     saved_prune(&partner->place, SAVED_COPIES, is_older, head, NULL); /* make room first */
-    if (!copy_has_room(&partner->place, head->bytes))
+    if (!copy_has_room(&place, head->bytes))
         return false; /* a doomed write would take space from this host's workers */
     snprintf(temporary, sizeof temporary, "%s.tmp-%ld-partner", path, (long)getpid());
     int file = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -93,8 +101,8 @@ static bool take_copy(struct partner *partner, int fd, struct partner_head *head
         return false;
     bool is_whole = take_bytes(partner, fd, file, head->bytes);
     close(file);
-    is_whole =
-        is_whole && copy_check(temporary) == ONWARD_OK && put_in_place(partner, temporary, path);
+    is_whole = is_whole && copy_check(temporary) == ONWARD_OK &&
+               put_in_place(partner, &id, temporary, path);
     if (!is_whole)
         unlink(temporary);
     return is_whole;

@@ -120,6 +120,7 @@ static bool send_copy(struct partner *partner, const struct partner_order *order
     memcpy(head.magic, PARTNER_MAGIC, sizeof head.magic);
     head.id = order->id;
     head.drop_below = order->drop_below;
+    head.is_for_disk = order->turn.is_for_disk;
     int file = copy_path(&partner->place, &order->id, path, NULL) == ONWARD_OK
                    ? open(path, O_RDONLY | O_CLOEXEC)
                    : -1;

@@ -23,6 +23,7 @@ struct partner_head {
     uint64_t token, bytes;
     struct copy_id id;
     int64_t drop_below;
+    uint64_t is_for_disk; /* 1: the receiver keeps the copy on its local disk */
 };
 
 struct partner_order {

@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
+#include "base/idle.h"
 #include "core/cadence.h"
 #include "runtime/member/handle.h"
 #include "runtime/member/marks.h"
@@ -29,6 +31,11 @@ struct copies_agreement {
 
 /* An earlier epoch's set is given up after this many sets in a row failed to reach the partners. */
 enum { FLIGHT_TRIES = 3 };
+
+static bool is_large(const struct onward *ow)
+{
+    return own_state_loan(ow) && own_state_loan(ow)->is_large;
+}
 
 static void prune(const struct onward *ow, saved_is_old *is_old, void *context)
 {
@@ -134,12 +141,14 @@ static void copies_settle(struct onward *ow, const struct copies_agreement *agre
         flight->failures = agreed->flight_is_whole ? 0 : flight->failures + 1;
         if (agreed->flight_is_whole)
             flight->sent_step = flight->step;
+        else if (is_large(ow)) /* The next set needs the room of the one that has arrived. */
+            flight->sent_step = -1;
         flight->step = -1;
     }
     prune(ow, is_done_with, ow);
     bool is_safe =
-        copies->whole_step >= 0 &&
-        (flight_is_needless(flight) || flight->sent_step >= 0 || flight->failures >= FLIGHT_TRIES);
+        copies->whole_step >= 0 && (flight_is_needless(flight) || flight->sent_step >= 0 ||
+                                    flight->failures >= (is_large(ow) ? 1 : FLIGHT_TRIES));
     if (is_safe && !copies->is_swept) {
         prune(ow, is_of_epoch_before, ow);
         copies->is_swept = true;
@@ -170,10 +179,12 @@ static struct copy_id own_id(const struct onward *ow, int64_t step)
 static void plan_next(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
+    const struct own_loan *loan = own_state_loan(ow);
     int64_t fixed = copies->cadence.is_each_step ? 1 : ow->options.local_steps;
     copies->next_step =
         fixed > 0 ? (ow->complete_step / fixed + 1) * fixed : ow->complete_step + copies->interval;
-    copies->begin_ns = clock_ns();
+    /* A script has gone on while its copy was written. */
+    copies->begin_ns = loan && loan->bytes ? loan->filled_ns : clock_ns();
     copies->begin_step = ow->complete_step;
 }
 
@@ -234,8 +245,10 @@ static void measure_step(struct onward *ow)
 static int64_t wanted_interval(const struct onward *ow)
 {
     const struct copies *copies = &ow->state->copies;
-    int64_t interval = copies->cost_ns * COST_DIVISOR / copies->times.step_ns + 1;
-    int64_t longest = own_state_longest_interval(ow);
+    int64_t interval_ns =
+        own_state_loan(ow) ? cadence_interval_ns(&copies->costs) : copies->cost_ns * COST_DIVISOR;
+    int64_t interval = interval_ns / copies->times.step_ns + 1;
+    int64_t longest = own_state_longest_interval(ow, copies->times.step_ns);
     interval = interval < longest ? interval : longest;
     return interval < MAX_INTERVAL ? interval : MAX_INTERVAL;
 }
@@ -262,16 +275,55 @@ static int64_t cost_of_copy_ns(const struct onward *ow, int64_t write_ns)
     return own_state_is_used(ow) ? 2 * (own_state_filling_ns(ow) + write_ns) : write_ns;
 }
 
+static int64_t thread_ns(void)
+{
+    struct timespec used = {0};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return (int64_t)used.tv_sec * 1000000000 + used.tv_nsec;
+}
+
+/* A script waits only for its snapshot. The transfer's costs are those of the copy before. */
+static void measure_costs(struct onward *ow, int64_t write_ns)
+{
+    struct copies *copies = &ow->state->copies;
+    struct partner *partner = flight_partner(ow);
+    const struct copies_clocks before = copies->clocks,
+                               now = {clock_ns(), idle_ns(atomic_load(&ow->marks.now.program)),
+                                      partner_processor_ns(partner)};
+    double core_ns =
+        (double)(now.wall_ns - before.wall_ns) * seats_count_workers(&ow->seats, ow->host);
+    copies->clocks = now;
+    copies->costs = (struct cadence_costs){
+        .standstill_ns = own_state_filling_ns(ow),
+        .processor_ns = write_ns + now.partner_ns - before.partner_ns,
+        .transfer_ns = flight_is_needless(&copies->flight) ? 0 : partner_transfer_ns(partner),
+        .idle_cores = before.wall_ns > 0 ? (double)(now.idle_ns - before.idle_ns) / core_ns : 0};
+}
+
+static int store_copy(struct onward *ow, struct error *error)
+{
+    const struct own_loan *loan = own_state_loan(ow);
+    struct saved_place place = handle_place(ow);
+    struct copy_id id = own_id(ow, ow->complete_step);
+    uint64_t *bytes = &ow->state->copies.bytes;
+    int code = loan && loan->file.path && !loan->is_shard
+                   ? copy_adopt(&place, &id, ow->arrays, &loan->file, bytes, error)
+                   : ONWARD_ERR_ARGUMENT;
+    if (code != ONWARD_ERR_ARGUMENT)
+        return code;
+    return copy_has_room(&place, shards_copy_bytes(ow))
+               ? copy_write(&place, &id, ow->arrays, ow->array_count, bytes, error)
+               : ONWARD_ERR_NO_SPACE;
+}
+
 static void write_copy(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
-    struct saved_place place = handle_place(ow);
-    struct copy_id id = own_id(ow, ow->complete_step);
     struct error error = {0};
-    int64_t begin_ns = clock_ns();
-    int code = copy_has_room(&place, shards_copy_bytes(ow))
-                   ? copy_write(&place, &id, ow->arrays, ow->array_count, &copies->bytes, &error)
-                   : ONWARD_ERR_NO_SPACE;
+    int64_t begin_ns = clock_ns(), used_ns = thread_ns();
+    int code = store_copy(ow, &error);
+    if (own_state_loan(ow))
+        measure_costs(ow, thread_ns() - used_ns);
     if (code != ONWARD_ERR_NO_SPACE)
         copies->cost_ns = cost_of_copy_ns(ow, clock_ns() - begin_ns);
     else if (copies->cost_ns < NO_ROOM_COST_NS)
@@ -326,12 +378,13 @@ static bool agree(struct onward *ow, struct copies_agreement *agreed)
 }
 
 /* Schedules the next agreement, so that old copies can be removed before the next copy is due. The
- * wait starts at one step and doubles while the outcome of the write or the transfer is open. */
+ * wait starts at one step and doubles while the outcome of the write or the transfer is open. A
+ * large state has no room for its next copy until then, so its wait stays short. */
 static void plan_settling(struct onward *ow, bool is_new)
 {
     struct copies *copies = &ow->state->copies;
     bool is_open = copies->newest_step >= 0 || copies->flight.step >= 0;
-    copies->settle_wait = is_new ? 1 : 2 * copies->settle_wait;
+    copies->settle_wait = is_new || is_large(ow) ? 1 : 2 * copies->settle_wait;
     copies->settle_step = is_open ? ow->complete_step + copies->settle_wait : INT64_MAX;
 }
 
@@ -379,7 +432,7 @@ static bool awaits_last_set(const struct onward *ow)
 
 bool copies_are_due(const struct onward *ow)
 {
-    return ow->complete_step >= ow->state->copies.next_step;
+    return !ow->state->copies.is_off && ow->complete_step >= ow->state->copies.next_step;
 }
 
 void copies_write_now(struct onward *ow)
@@ -393,19 +446,64 @@ void copies_write_now(struct onward *ow)
 
 void copies_restart_clock(struct onward *ow)
 {
-    ow->state->copies.begin_ns = clock_ns();
+    struct copies *copies = &ow->state->copies;
+    copies->begin_ns = clock_ns();
+    copies->clocks =
+        (struct copies_clocks){copies->begin_ns, idle_ns(atomic_load(&ow->marks.now.program)),
+                               partner_processor_ns(flight_partner(ow))};
+}
+
+void copies_advance(struct onward *ow)
+{
+    ow->state->copies.next_step = ow->complete_step;
+}
+
+void copies_trim(struct onward *ow)
+{
+    remove_those_before(ow, ow->state->copies.saved_step);
+}
+
+static bool is_received(void *context, const struct saved_file *file)
+{
+    return is_of_epoch(context, &file->id) && file->id.is_partner;
+}
+
+void copies_follow_plan(struct onward *ow, enum storage_plan plan)
+{
+    struct copies *copies = &ow->state->copies;
+    flight_direct(ow, storage_others_tier(plan));
+    if (storage_others_tier(plan) == STORAGE_NOWHERE)
+        prune(ow, is_received, ow);
+    copies->is_off = storage_own_tier(plan) == STORAGE_NOWHERE;
+    if (copies->is_off)
+        copies->cadence = cadence_begin(0);
+    count_steps(ow);
+}
+
+struct copies_outlook copies_outlook(const struct onward *ow)
+{
+    const struct copies *copies = &ow->state->copies;
+    bool has_first = !copies->is_swept && copies->from.shard_count > 0;
+    return (struct copies_outlook){
+        .own_step = copies->whole_step < 0 && has_first ? copies->from.step : copies->whole_step,
+        .sent_step = copies->flight.sent_step,
+        .interval = copies->interval,
+        .is_each_step = copies->cadence.is_each_step,
+        .has_partners = !flight_is_needless(&copies->flight),
+        .has_earlier_sets = !copies->is_swept};
 }
 
 bool copies_step(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
     struct copies_agreement agreed;
+    const struct own_loan *loan = own_state_loan(ow);
     bool is_last = ow->complete_step >= ow->options.step_count;
     if (own_state_is_gone(ow)) { /* The last step gets no copy, and counts without one. */
         mark_counted_limit(ow, -1);
         return false;
     }
-    bool is_due = copies_are_due(ow) && !own_state_is_absent(ow);
+    bool is_due = copies_are_due(ow) && !own_state_is_absent(ow) && !(loan && loan->gets_no_copy);
     bool is_judged = is_due || awaits_last_set(ow);
     if ((!is_judged && ow->complete_step < copies->settle_step) ||
         (is_last && !copies->cadence.is_each_step) || !shards_any(ow))
@@ -485,6 +583,10 @@ void copies_note_saved(struct onward *ow, int64_t step)
 {
     struct copies *copies = &ow->state->copies;
     copies->saved_step = step > copies->saved_step ? step : copies->saved_step;
+    if (copies->is_off) {
+        remove_those_before(ow, step);
+        remove_those_saved(ow, step);
+    }
 }
 
 void copies_find(struct onward *ow, struct copy_id **ids, uint32_t *count)

@@ -28,6 +28,11 @@ struct copies_times {
     int64_t wait_ns;      /* when the wait for the transfer began; 0: no wait */
 };
 
+/* The readings at a script's newest copy. */
+struct copies_clocks {
+    int64_t wall_ns, idle_ns, partner_ns;
+};
+
 /* This worker's schedule and record of copies. Only the files copies*.c use the fields. */
 struct copies {
     int64_t next_step;   /* when to write next */
@@ -44,6 +49,9 @@ struct copies {
     int64_t interval;             /* steps between two copies */
     int64_t begin_ns, begin_step; /* start of the current interval */
     int64_t cost_ns;
+    struct cadence_costs costs; /* these two in place of cost_ns, for a lent state */
+    struct copies_clocks clocks;
+    bool is_off;        /* the hosts have no room for copies */
     uint64_t bytes;     /* of one copy */
     int64_t saved_step; /* step of the newest commit that this worker knows of; or -1 */
     struct flight flight;
@@ -66,6 +74,23 @@ void copies_write_now(struct onward *ow);
 bool copies_are_due(const struct onward *ow);
 /* Leaves the time until now out of the measured steps, as after a program's setup. */
 void copies_restart_clock(struct onward *ow);
+/* Makes a copy due at complete_step. All workers have to call this, and the next function, alike.
+ */
+void copies_advance(struct onward *ow);
+void copies_follow_plan(struct onward *ow, enum storage_plan plan);
+/* Removes the sets of earlier epochs, but for the one that this epoch still depends on. */
+void copies_trim(struct onward *ow);
+
+/* All workers know the same of this. */
+struct copies_outlook {
+    int64_t own_step;  /* of the newest set that outlives the processes; -1: none */
+    int64_t sent_step; /* of the newest set that outlives a host; -1: none */
+    int64_t interval;
+    bool is_each_step, has_partners;
+    bool has_earlier_sets; /* the set of an earlier epoch may still take its room */
+};
+struct copies_outlook copies_outlook(const struct onward *ow);
+
 /* Orders an extra copy at `step`, which a planned change needs. */
 void copies_order(struct onward *ow, int64_t step);
 /* Writes the ordered copy when it is due, and tells the controller. Call this between steps.

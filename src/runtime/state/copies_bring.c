@@ -305,6 +305,22 @@ static uint64_t measure_near(struct bringing *bringing)
     return 0;
 }
 
+/* A script reads its state from the copy itself, which takes no further memory. Returns false if
+ * the part has to be read, which also reports whatever has gone wrong here. */
+static bool map_near(struct bringing *bringing, uint64_t length)
+{
+    struct onward *ow = bringing->ow;
+    struct error error = {0};
+    uint64_t offset = 0;
+    int fd = -1;
+    if (copy_locate(bringing->source, ow->arrays, length, &fd, &offset, &error) != ONWARD_OK ||
+        offset % sizeof(uint64_t) != 0 ||
+        own_state_map(ow, fd, offset, length, &error) != ONWARD_OK)
+        return false;
+    bringing->found = length;
+    return true;
+}
+
 /* Moves a ragged part. `data` is NULL for a sender, and for a receiver without memory. */
 static int move_ragged(struct bringing *bringing, uint64_t length, char *data, int receiver)
 {
@@ -349,7 +365,12 @@ static int bring_ragged(struct bringing *bringing)
                    : transport_take(ow->transport, bringing->holder, &length, sizeof length);
     if (code != ONWARD_OK)
         return code;
-    char *data = takes && length > 0 ? own_state_expect(ow, length, &bringing->error) : NULL;
+    if (takes && length > 0 && bringing->is_near && own_state_loan(ow) &&
+        map_near(bringing, length))
+        return ONWARD_OK;
+    uint32_t ranks_on_host = seats_count_workers(plan->seats, ow->host);
+    char *data =
+        takes && length > 0 ? own_state_expect(ow, length, ranks_on_host, &bringing->error) : NULL;
     if (takes) /* The reader reports a copy that it could not use. */
         bringing->found = shards_incoming_elements(ow, 0);
     if (takes && length > 0 && !data) /* A further pass would lack the memory too. */

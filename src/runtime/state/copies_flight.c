@@ -101,10 +101,21 @@ void flight_opened(struct onward *ow)
         choose_partners(ow);
 }
 
+void flight_direct(struct onward *ow, enum storage_tier tier)
+{
+    struct flight *flight = &ow->state->copies.flight;
+    flight->is_for_disk = tier == STORAGE_DISK;
+    if (tier != STORAGE_NOWHERE)
+        return;
+    if (flight->partner)
+        partner_cancel(flight->partner);
+    *flight = (struct flight){.partner = flight->partner, .step = -1, .sent_step = -1};
+}
+
 void flight_begin(struct onward *ow, const struct copy_id *id, uint64_t most_bytes)
 {
     struct flight *flight = &ow->state->copies.flight;
-    const struct partner_turn turn = {flight->turn, most_bytes};
+    const struct partner_turn turn = {flight->turn, most_bytes, flight->is_for_disk};
     if (flight_is_needless(flight) || flight->step >= 0)
         return;
     flight->step = id->step;

@@ -3,6 +3,7 @@
 #ifndef RUNTIME_COPIES_FLIGHT_H
 #define RUNTIME_COPIES_FLIGHT_H
 
+#include "core/storage.h"
 #include "runtime/partner/partner.h"
 #include "store/checkpoint/copy.h"
 #include "store/rundir/rundir.h"
@@ -22,6 +23,7 @@ struct flight {
     int64_t sent_step; /* the step that all partners have; -1: none */
     bool has_failed;   /* this worker's transfer failed */
     uint32_t failures; /* consecutive sets that did not arrive in full */
+    bool is_for_disk;  /* the partners keep the copies on their local disks */
 };
 
 /* Starts receiving copies from other hosts, unless already started. The address goes into this
@@ -33,6 +35,8 @@ struct partner *flight_partner(const struct onward *ow);
 
 /* Cancels any transfer and chooses the partners. Call this when an epoch opens. */
 void flight_opened(struct onward *ow);
+/* Says where the partners keep later copies. After STORAGE_NOWHERE flights are needless. */
+void flight_direct(struct onward *ow, enum storage_tier tier);
 /* Sends a newly written copy, unless the previous one is still in transit. most_bytes is the size
  * of the largest part of any worker. */
 void flight_begin(struct onward *ow, const struct copy_id *id, uint64_t most_bytes);

@@ -7,6 +7,8 @@ libruntime_la_SOURCES += \
 	src/runtime/state/copies_flight.h \
 	src/runtime/state/held.c \
 	src/runtime/state/held.h \
+	src/runtime/state/host_room.c \
+	src/runtime/state/host_room.h \
 	src/runtime/state/kept.c \
 	src/runtime/state/kept.h \
 	src/runtime/state/own_state.c \

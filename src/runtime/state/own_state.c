@@ -1,17 +1,24 @@
 /* own_state.c - see own_state.h. */
 #include "runtime/state/own_state.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/pages.h"
 #include "runtime/controller/control.h"
+#include "runtime/state/host_room.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
 #include "store/checkpoint/checkpoint_ragged.h"
 #include "store/checkpoint/slab.h"
+
+/* The early copies of a large state may take a thirtieth of the time. */
+enum { EARLY_COST_DIVISOR = 30 };
 
 /* Each part has one byte until it is restored or filled. */
 static int lay_out(void *context, const struct onward_role *role, struct onward_slab *slab)
@@ -68,13 +75,20 @@ bool own_state_refuses(const struct onward *ow, int64_t incarnation)
     return own_state_is_used(ow) && incarnation <= ow->state->own.refused_incarnation;
 }
 
-/* A script's first copies are slow, and they show what cannot be copied. So they come after 2, 4,
- * 8 steps and so on, whatever they cost. */
-int64_t own_state_longest_interval(const struct onward *ow)
+const struct own_loan *own_state_loan(const struct onward *ow)
 {
-    return own_state_is_used(ow) && ow->state->own.is_lent && ow->complete_step > 0
-               ? ow->complete_step
-               : INT64_MAX;
+    return own_state_is_used(ow) && ow->state->own.is_lent ? &ow->state->own.loan : NULL;
+}
+
+/* A script's first copies are slow, and they show what cannot be copied. So they come after 2, 4,
+ * 8 steps and so on, whatever they cost. Large ones keep a least distance. */
+int64_t own_state_longest_interval(const struct onward *ow, int64_t step_ns)
+{
+    const struct own_loan *loan = own_state_loan(ow);
+    if (!loan || ow->complete_step == 0)
+        return INT64_MAX;
+    int64_t least = loan->is_large ? EARLY_COST_DIVISOR * loan->filling_ns / step_ns : 0;
+    return ow->complete_step > least ? ow->complete_step : least;
 }
 
 static struct array_part *held(const struct onward *ow)
@@ -84,8 +98,26 @@ static struct array_part *held(const struct onward *ow)
 
 const void *own_state_restored(struct onward *ow, uint64_t *size)
 {
+    const struct own_file *file = &ow->state->own.restored;
     *size = held(ow)->elements;
-    return epoch_action(ow)->source == SOURCE_FRESH ? NULL : held(ow)->data;
+    if (epoch_action(ow)->source == SOURCE_FRESH)
+        return NULL;
+    return file->base ? file->base + file->offset : held(ow)->data;
+}
+
+const struct own_file *own_state_restored_file(const struct onward *ow)
+{
+    return &ow->state->own.restored;
+}
+
+void own_state_drop_restored(struct onward *ow)
+{
+    struct own_file *file = &ow->state->own.restored;
+    if (!file->base)
+        return;
+    munmap(file->base, file->offset + file->size);
+    close(file->fd);
+    file->base = NULL;
 }
 
 static int lack_memory(uint64_t size, struct error *error)
@@ -137,16 +169,24 @@ static void describe(struct onward *ow, void *bytes, int64_t filling_ns)
     ow->state->own.filling_ns = filling_ns;
 }
 
-void own_state_end(struct onward *ow)
+void own_state_lend(struct onward *ow, const struct own_loan *loan)
 {
-    describe(ow, held(ow)->data, clock_ns() - ow->state->own.begin_ns);
+    ow->state->own.loan = *loan;
+    ow->arrays[0].is_lent = loan->is_large;
+    held(ow)->elements = loan->size;
+    describe(ow, loan->bytes, loan->filling_ns);
 }
 
-void own_state_lend(struct onward *ow, void *bytes, uint64_t size, int64_t filling_ns)
+void own_state_end(struct onward *ow)
 {
-    resize(held(ow), 1, NULL); /* The restored part is not needed any more. */
-    held(ow)->elements = size;
-    describe(ow, bytes, filling_ns);
+    const struct own_file *file = &ow->state->own.restored;
+    if (file->base)
+        own_state_lend(ow, &(struct own_loan){.bytes = file->base + file->offset,
+                                              .size = file->size,
+                                              .filled_ns = clock_ns(),
+                                              .is_large = true});
+    else
+        describe(ow, held(ow)->data, clock_ns() - ow->state->own.begin_ns);
 }
 
 void own_state_pass(struct onward *ow)
@@ -159,9 +199,40 @@ int64_t own_state_filling_ns(const struct onward *ow)
     return ow->state->own.filling_ns;
 }
 
-void *own_state_expect(struct onward *ow, uint64_t size, struct error *error)
+/* Takes over `fd`, which is -1 after an error. */
+static void *map(struct onward *ow, int fd, uint64_t offset, uint64_t size, int protection,
+                 struct error *error)
+{
+    char *base = fd < 0 ? MAP_FAILED : mmap(NULL, offset + size, protection, MAP_SHARED, fd, 0);
+    if (base == MAP_FAILED) {
+        if (fd >= 0)
+            close(fd);
+        if (fd >= 0 || protection == PROT_READ)
+            lack_memory(size, error);
+        return NULL;
+    }
+    ow->state->own.restored = (struct own_file){fd, base, offset, size};
+    ow->state->protected[0].incoming->elements = size;
+    return base + offset;
+}
+
+int own_state_map(struct onward *ow, int fd, uint64_t offset, uint64_t size, struct error *error)
+{
+    own_state_drop_restored(ow);
+    return map(ow, fcntl(fd, F_DUPFD_CLOEXEC, 0), offset, size, PROT_READ, error)
+               ? ONWARD_OK
+               : ONWARD_ERR_MEMORY;
+}
+
+void *own_state_expect(struct onward *ow, uint64_t size, uint32_t ranks_on_host,
+                       struct error *error)
 {
     struct array_part *part = ow->state->protected[0].incoming;
+    if (own_state_loan(ow)) {
+        own_state_drop_restored(ow);
+        return map(ow, host_room_open_scratch(ow, size, size * ranks_on_host, error), 0, size,
+                   PROT_READ | PROT_WRITE, error);
+    }
     void *data = pages_allocate(size);
     if (!data) {
         lack_memory(size, error);
@@ -173,7 +244,8 @@ void *own_state_expect(struct onward *ow, uint64_t size, struct error *error)
     return part->data;
 }
 
-int own_state_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank)
+int own_state_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank,
+                              uint32_t ranks_on_host)
 {
     struct checkpoint_array array = ow->arrays[0];
     struct onward_slab slab;
@@ -183,7 +255,8 @@ int own_state_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank)
         return code;
     array.slabs = &slab;
     array.slab_count = 1;
-    array.data = own_state_expect(ow, slab_elements(&slab, 1, array.dims), &ow->error);
+    array.data =
+        own_state_expect(ow, slab_elements(&slab, 1, array.dims), ranks_on_host, &ow->error);
     return array.data ? checkpoint_read(ow->run.path, step, &array, 1, &ow->error)
                       : ONWARD_ERR_MEMORY;
 }

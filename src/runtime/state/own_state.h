@@ -8,8 +8,29 @@
 #define RUNTIME_OWN_STATE_H
 
 #include "runtime/member/handle.h"
+#include "store/io/image_place.h"
 
 enum { OWN_STATE_WANTED = ONWARD_FINISH + 1 };
+
+/* A part that the caller lends, in a file that becomes the copy. */
+struct own_loan {
+    void *bytes;
+    uint64_t size;
+    struct image_place file;
+    int64_t filling_ns; /* for which the training has stood still */
+    int64_t filled_ns;  /* when it went on */
+    bool is_shard; /* The file lies in the run directory, and becomes the checkpoint's shard. */
+    /* These two are the same for all workers. */
+    bool gets_no_copy;
+    bool is_large; /* A checkpoint reads the bytes in place, while worker_shared_flight names it. */
+};
+
+/* The mapped file with a lent state's restored part: a local copy, or a scratch file. */
+struct own_file {
+    int fd;
+    char *base; /* NULL: no file */
+    uint64_t offset, size;
+};
 
 /* own_state.c alone knows the fields. */
 struct own_state {
@@ -19,6 +40,8 @@ struct own_state {
     bool is_lent;                /* the caller owns the bytes; see own_state_declare_lent */
     int64_t passed_step;         /* the step whose state the caller cannot give; -1: none */
     int64_t refused_incarnation; /* copies of this incarnation and earlier ones are not restored */
+    struct own_loan loan;
+    struct own_file restored;
 };
 
 int own_state_declare(struct onward *ow);
@@ -32,28 +55,37 @@ bool own_state_is_wanted(const struct onward *ow, bool is_due);
 /* Returns whether nothing can be saved at complete_step. */
 bool own_state_is_absent(const struct onward *ow);
 bool own_state_refuses(const struct onward *ow, int64_t incarnation);
-/* Returns the most steps that may lie before the next copy. */
-int64_t own_state_longest_interval(const struct onward *ow);
+/* Returns the most steps of step_ns that may lie before the next copy. */
+int64_t own_state_longest_interval(const struct onward *ow, int64_t step_ns);
+/* Returns the newest loan, which has no bytes before the first; NULL unless the state is lent. */
+const struct own_loan *own_state_loan(const struct onward *ow);
 /* Returns whether the program has left its loop, so that nothing can be saved any more. */
 bool own_state_is_gone(const struct onward *ow);
 
 /* Returns the part that the first lineup has restored, or NULL if the task begins anew. */
 const void *own_state_restored(struct onward *ow, uint64_t *size);
+/* Returns the file with that part of a lent state. It is valid until own_state_drop_restored. */
+const struct own_file *own_state_restored_file(const struct onward *ow);
+void own_state_drop_restored(struct onward *ow);
 
 /* These fill the part, with at least one byte. Errors: MEMORY. */
 void own_state_begin(struct onward *ow);
 int own_state_add(struct onward *ow, const void *bytes, uint64_t size);
 void own_state_end(struct onward *ow);
 /* The bytes must stay as they are until onward_next has returned ONWARD_STEP. */
-void own_state_lend(struct onward *ow, void *bytes, uint64_t size, int64_t filling_ns);
+void own_state_lend(struct onward *ow, const struct own_loan *loan);
 /* A copy that is due follows the next step, and a checkpoint is ordered again. */
 void own_state_pass(struct onward *ow);
 /* Returns how long the newest filling took; 0 in a task without such a state. */
 int64_t own_state_filling_ns(const struct onward *ow);
 
 /* Returns the incoming part's buffer for so many bytes, or NULL with ONWARD_ERR_MEMORY. */
-void *own_state_expect(struct onward *ow, uint64_t size, struct error *error);
-int own_state_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank);
+void *own_state_expect(struct onward *ow, uint64_t size, uint32_t ranks_on_host,
+                       struct error *error);
+/* Takes a lent state's incoming part from where it lies in a file. `fd` is only borrowed. */
+int own_state_map(struct onward *ow, int fd, uint64_t offset, uint64_t size, struct error *error);
+int own_state_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank,
+                              uint32_t ranks_on_host);
 /* Estimates the size of all ranks' stored states, for the time limit of a restore. */
 uint64_t own_state_stored_bytes(const struct onward *ow);
 

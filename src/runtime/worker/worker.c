@@ -6,6 +6,7 @@
 
 #include "runtime/controller/control.h"
 #include "runtime/state/copies.h"
+#include "runtime/state/own_state.h"
 #include "runtime/state/slots.h"
 #include "runtime/verify/verify.h"
 #include "runtime/worker/worker.h"
@@ -52,6 +53,10 @@ void worker_report(struct onward *ow)
     report.stall_s = epoch_take_stall(ow);
     report.shared = worker_shared_flight(ow);
     report.partner = copies_flight(ow);
+    if (own_state_is_used(ow)) {
+        struct copies_outlook outlook = copies_outlook(ow);
+        report.copies = (struct run_copies){true, outlook.own_step, outlook.sent_step};
+    }
     report.needs = kept_needs(ow);
     report.pace = speed_take_sample(ow);
     worker_add_metrics(ow, &report);

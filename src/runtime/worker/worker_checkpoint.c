@@ -193,6 +193,21 @@ static int make_kept_arrays(struct onward *ow, const struct shard_plan *plan,
     return code;
 }
 
+static int write_shard(struct onward *ow, const struct checkpoint_id *id,
+                       const struct checkpoint_array *arrays, uint32_t count,
+                       struct checkpoint_shard *shard, struct error *error)
+{
+    const struct own_loan *loan = own_state_loan(ow);
+    uint32_t rank = (uint32_t)ow->role.rank, size = (uint32_t)ow->role.size;
+    int code = loan && loan->is_shard
+                   ? checkpoint_adopt_shard(ow->run.path, id, arrays, &loan->file, rank, size,
+                                            shard, error)
+                   : ONWARD_ERR_ARGUMENT;
+    return code != ONWARD_ERR_ARGUMENT
+               ? code
+               : checkpoint_write_shard(ow->run.path, id, arrays, count, rank, size, shard, error);
+}
+
 /* Saves this worker's shard of complete_step, in the background if possible. */
 static void take_checkpoint(struct onward *ow, struct message *message,
                             const struct shard_plan *plan)
@@ -217,18 +232,19 @@ static void take_checkpoint(struct onward *ow, struct message *message,
         ow->worker->checkpoint.own_slab = arrays[0].slabs[0];
     worker_add_metrics(ow, message);
     message->state_sum = ow->kept ? of_kept.layout : verify_sum_of_state(ow);
-    bool is_behind = !ow->worker->checkpoint.waits && begin_saving(ow, &id, arrays, count);
+    const struct own_loan *loan = own_state_loan(ow);
+    bool is_behind = !ow->worker->checkpoint.waits && !(loan && loan->is_shard) &&
+                     begin_saving(ow, &id, arrays, count);
     fault_at_phase(ow, INJECT_PHASE_CHECKPOINT);
     if (is_behind) {
-        message->cost_s = seconds_since(begin_ns);
+        message->cost_s = loan ? (double)loan->filling_ns / 1e9 : seconds_since(begin_ns);
         message->epoch = ow->role.epoch;
         ow->worker->checkpoint.saving_begin_ns = begin_ns;
         ow->worker->checkpoint.message = *message;
         return;
     }
-    int code = checkpoint_write_shard(ow->run.path, &id, arrays, count, (uint32_t)ow->role.rank,
-                                      (uint32_t)ow->role.size, &message->shard, &error);
-    message->cost_s = message->took_s = seconds_since(begin_ns);
+    int code = write_shard(ow, &id, arrays, count, &message->shard, &error);
+    message->cost_s = message->took_s = seconds_since(begin_ns - (loan ? loan->filling_ns : 0));
     free_kept(ow);
     if (ow->worker->checkpoint.waits)
         ow->worker->checkpoint.hold_until_ns =

@@ -2,6 +2,8 @@
  * shard. */
 #include "store/checkpoint/checkpoint.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -322,6 +324,50 @@ int checkpoint_write_shard(const char *run, const struct checkpoint_id *id,
     code = checkpoint_save_staged(&staged, run, NULL, shard, error);
     image_close(&staged.image);
     return code;
+}
+
+int checkpoint_find_offset(const struct checkpoint_id *id, const struct checkpoint_array *array,
+                           uint64_t *offset, struct error *error)
+{
+    H5_QUIET;
+    struct checkpoint_staged staged;
+    struct checkpoint_array sample = *array;
+    sample.dims[0] = 1 << 20; /* HDF5 puts a tiny dataset among its own structures. */
+    const struct onward_slab slab = slab_whole(1, sample.dims);
+    sample.slabs = &slab;
+    sample.slab_count = 1;
+    sample.data = &sample; /* The image is never written. */
+    int code = lay_out_shard(&staged, NULL, id, &sample, 1, 0, 1, error);
+    if (code != ONWARD_OK)
+        return code;
+    *offset = staged.image.regions[0].offset;
+    image_close(&staged.image);
+    return ONWARD_OK;
+}
+
+int checkpoint_adopt_shard(const char *run, const struct checkpoint_id *id,
+                           const struct checkpoint_array *array, const struct image_place *place,
+                           uint32_t rank, uint32_t size, struct checkpoint_shard *shard,
+                           struct error *error)
+{
+    H5_QUIET;
+    char directory[PATH_MAX], path[PATH_MAX];
+    struct checkpoint_staged staged;
+    int fd = -1, code = lay_out_shard(&staged, NULL, id, array, 1, rank, size, error);
+    if (code != ONWARD_OK)
+        return code;
+    code = image_complete(&staged.image, place, &staged.shard.bytes, staged.shard.sum, error);
+    image_close(&staged.image);
+    *shard = staged.shard;
+    if (code == ONWARD_OK)
+        code = checkpoint_shards_path(directory, run, id->step, error);
+    if (code == ONWARD_OK)
+        code = file_join(path, sizeof path, directory, shard->file, error);
+    if (code == ONWARD_OK)
+        code = file_make_directories(directory, error);
+    if (code == ONWARD_OK && (fd = fcntl(place->fd, F_DUPFD_CLOEXEC, 0)) < 0)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
+    return code == ONWARD_OK ? file_finish(code, fd, place->path, path, NULL, error) : code;
 }
 
 int checkpoint_stage_shard(const char *directory, const struct checkpoint_id *id,

@@ -125,6 +125,17 @@ int checkpoint_write_shard(const char *run, const struct checkpoint_id *id,
                            uint32_t rank, uint32_t size, struct checkpoint_shard *shard,
                            struct error *error);
 
+/* A task with one array of bytes can write those bytes into a file first, at the offset that
+ * checkpoint_find_offset gives. checkpoint_adopt_shard then completes the file, and renames it to
+ * the shard. It returns ONWARD_ERR_ARGUMENT if the shard has to be written in the usual way. */
+struct image_place;
+int checkpoint_find_offset(const struct checkpoint_id *id, const struct checkpoint_array *array,
+                           uint64_t *offset, struct error *error);
+int checkpoint_adopt_shard(const char *run, const struct checkpoint_id *id,
+                           const struct checkpoint_array *array, const struct image_place *place,
+                           uint32_t rank, uint32_t size, struct checkpoint_shard *shard,
+                           struct error *error);
+
 /* These write a shard in two stages, so that the program need not wait for the shared file system.
  * Staging copies the arrays to an unnamed file in the node-local `directory`, or to memory if that
  * is NULL. It returns ONWARD_ERR_NO_SPACE if the copy does not fit.

@@ -5,17 +5,23 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/memory.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_part.h"
+#include "store/checkpoint/slab.h"
+#include "store/copies/local_disk.h"
 #include "store/io/file.h"
 #include "store/io/h5.h"
 #include "store/io/image.h"
 
 _Static_assert((int)SAVED_MAX_SHARDS == (int)CHECKPOINT_MAX_SHARDS,
                "a copy is a checkpoint's shard");
+
+enum { LARGE_BYTES = 16 << 20 };
 
 int copy_path(const struct saved_place *place, const struct copy_id *id, char *path,
               struct error *error)
@@ -75,9 +81,57 @@ int copy_write(const struct saved_place *place, const struct copy_id *id,
     return code;
 }
 
+int copy_show(const struct saved_place *place, const struct copy_id *id, const char *path,
+              struct error *error)
+{
+    char shown[PATH_MAX];
+    int code = saved_directory(place, true, shown, error);
+    if (code == ONWARD_OK)
+        code = copy_path(place, id, shown, error);
+    if (code != ONWARD_OK || strcmp(shown, path) == 0)
+        return code;
+    unlink(shown);
+    return symlink(path, shown) == 0
+               ? ONWARD_OK
+               : error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot make the link", shown);
+}
+
+int copy_adopt(const struct saved_place *place, const struct copy_id *id,
+               const struct checkpoint_array *array, const struct image_place *file,
+               uint64_t *bytes, struct error *error)
+{
+    H5_QUIET;
+    char directory[PATH_MAX], path[PATH_MAX], sum[SUMMED_SUM_BYTES];
+    struct checkpoint_id whole = state_of(place, id);
+    struct image image;
+    snprintf(directory, sizeof directory, "%.*s", (int)(strrchr(file->path, '/') - file->path),
+             file->path);
+    int code = copy_path(&(struct saved_place){.directory = directory}, id, path, error);
+    if (code == ONWARD_OK)
+        code = image_open(&image, IMAGE_BLOCKS, error);
+    if (code != ONWARD_OK)
+        return code;
+    code = checkpoint_fill_shard(&image, &whole, array, 1, id->shard, id->shard_count, error);
+    if (code == ONWARD_OK)
+        code = image_complete(&image, file, bytes, sum, error);
+    image_close(&image);
+    if (code == ONWARD_OK && link(file->path, path) != 0)
+        return errno == EPERM /* The file system has no hard links. */
+                   ? ONWARD_ERR_ARGUMENT
+                   : error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot put it in place",
+                                     path);
+    if (code == ONWARD_OK && (code = copy_show(place, id, path, error)) != ONWARD_OK)
+        unlink(path);
+    return code;
+}
+
+/* Reading the control groups would slow down small copies that follow each step. */
 bool copy_has_room(const struct saved_place *place, uint64_t bytes)
 {
     struct statvfs status;
+    if (bytes >= LARGE_BYTES && local_is_in_memory(place->directory) &&
+        bytes > memory_available_bytes(""))
+        return false;
     return statvfs(place->directory, &status) != 0 || status.f_blocks == 0 ||
            bytes <= (uint64_t)status.f_bavail * status.f_frsize;
 }
@@ -99,7 +153,7 @@ void copy_remove(const struct saved_place *place, const struct copy_id *id)
     char path[PATH_MAX];
     for (either.is_partner = 0; either.is_partner <= 1; either.is_partner++)
         if (copy_path(place, &either, path, NULL) == ONWARD_OK)
-            unlink(path);
+            saved_unlink(path);
 }
 
 struct copy_source {
@@ -159,6 +213,21 @@ int copy_measure(struct copy_source *source, const struct checkpoint_array *arra
 {
     H5_QUIET;
     return checkpoint_source_measure(&source->source, array, length, error);
+}
+
+int copy_locate(struct copy_source *source, const struct checkpoint_array *array, uint64_t length,
+                int *fd, uint64_t *offset, struct error *error)
+{
+    H5_QUIET;
+    struct checkpoint_array measured = *array;
+    const struct checkpoint_part whole = {0, slab_whole(1, &length)};
+    struct summed_file *summed = &source->source.summed;
+    measured.dims[0] = length;
+    *fd = summed->fd;
+    int code = checkpoint_source_locate(&source->source, &measured, &whole, offset, error);
+    if (code == ONWARD_OK && (*offset > summed->bytes || length > summed->bytes - *offset))
+        code = error_set(error, ONWARD_ERR_CORRUPT, "%s: is shorter than expected", summed->path);
+    return code == ONWARD_OK ? summed_file_check(summed, error) : code;
 }
 
 int copy_read(struct copy_source *source, const struct checkpoint_array *array, uint32_t index,

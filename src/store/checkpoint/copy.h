@@ -18,12 +18,21 @@
 int copy_path(const struct saved_place *place, const struct copy_id *id, char *path,
               struct error *error);
 
-/* Returns false if the file system reports fewer than `bytes` free. */
+/* Returns false if the file system reports fewer than `bytes` free, or if it lies in memory and the
+ * control group has less. */
 bool copy_has_room(const struct saved_place *place, uint64_t bytes);
 /* Writes this worker's shard, and sets *bytes to the file's size. Calls HDF5. */
 int copy_write(const struct saved_place *place, const struct copy_id *id,
                const struct checkpoint_array *arrays, uint32_t array_count, uint64_t *bytes,
                struct error *error);
+/* The same for a file that has the bytes of the only array already (checkpoint_adopt_shard). The
+ * file lies in the place or on the local disk, and keeps its name beside the copy's. */
+int copy_adopt(const struct saved_place *place, const struct copy_id *id,
+               const struct checkpoint_array *array, const struct image_place *file,
+               uint64_t *bytes, struct error *error);
+/* Lets the place show the copy at `path`, unless that is its path in the place. */
+int copy_show(const struct saved_place *place, const struct copy_id *id, const char *path,
+              struct error *error);
 
 /* Verifies all checksums of a file. */
 int copy_check(const char *path);
@@ -40,6 +49,9 @@ void copy_close(struct copy_source *source); /* NULL is allowed */
 /* Reads the length of the copy's part of a ragged array. */
 int copy_measure(struct copy_source *source, const struct checkpoint_array *array, uint64_t *length,
                  struct error *error);
+/* Verifies the whole copy, and finds the bytes of its ragged part. *fd is borrowed from source. */
+int copy_locate(struct copy_source *source, const struct checkpoint_array *array, uint64_t length,
+                int *fd, uint64_t *offset, struct error *error);
 /* Reads the elements that `part` and `wanted` share into `data`, and adds their number to
  * *elements. `part` describes the copy's dataset number `index` of the array. */
 int copy_read(struct copy_source *source, const struct checkpoint_array *array, uint32_t index,

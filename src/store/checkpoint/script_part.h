@@ -14,7 +14,7 @@
 enum { SCRIPT_PART_ALIGNMENT = 64 };
 
 struct script_blob {
-    uint64_t digest[2]; /* xxHash128 of the bytes; zeros for a small blob, which is always stored */
+    uint64_t digest[2]; /* of the bytes; zeros for a blob that is equal to no other */
     uint64_t offset;    /* from the head's start; 0: another blob with this digest has the bytes */
     uint64_t size;
 };

@@ -2,6 +2,8 @@
 libstore_la_SOURCES += \
 	src/store/copies/local.c \
 	src/store/copies/local.h \
+	src/store/copies/local_disk.c \
+	src/store/copies/local_disk.h \
 	src/store/copies/local_find.c \
 	src/store/copies/local_internal.h \
 	src/store/copies/local_strays.c \

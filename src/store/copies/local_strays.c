@@ -15,6 +15,7 @@
 
 #include "base/match.h"
 #include "base/process.h"
+#include "store/copies/local_disk.h"
 #include "store/copies/local_internal.h"
 #include "store/io/file.h"
 #include "store/rundir/rundir.h"
@@ -135,13 +136,12 @@ uint32_t local_remove_strays(const char *directory)
     return local_find_strays(directory, true, &bytes);
 }
 
-uint32_t local_find_strays(const char *directory, bool removes, uint64_t *bytes)
+static uint32_t find_in(const char *directory, bool removes, uint64_t *bytes)
 {
     char user[PATH_MAX], path[PATH_MAX];
     struct stat status;
     const struct dirent *entry;
     uint32_t found = 0;
-    *bytes = 0;
     snprintf(path, sizeof path, "onward-%lu", (unsigned long)geteuid());
     if (file_join(user, sizeof user, directory, path, NULL) != ONWARD_OK ||
         lstat(user, &status) != 0 || !S_ISDIR(status.st_mode) || status.st_uid != geteuid())
@@ -158,4 +158,12 @@ uint32_t local_find_strays(const char *directory, bool removes, uint64_t *bytes)
     if (removes)
         rmdir(user); /* succeeds only if the directory is empty */
     return found;
+}
+
+uint32_t local_find_strays(const char *directory, bool removes, uint64_t *bytes)
+{
+    const char *disk = local_disk_find();
+    *bytes = 0;
+    return find_in(directory, removes, bytes) +
+           (disk && strcmp(disk, directory) != 0 ? find_in(disk, removes, bytes) : 0);
 }

@@ -13,6 +13,7 @@
 #include "base/background.h"
 #include "base/grow.h"
 #include "base/match.h"
+#include "store/copies/local_disk.h"
 #include "store/io/file.h"
 
 int saved_compare(const struct copy_id *a, const struct copy_id *b)
@@ -81,7 +82,8 @@ static const struct {
 } names[] = {{SAVED_SLOTS, ".state", read_member},      {SAVED_SHARD, ".h5", read_copy},
              {SAVED_PARTNER, ".partner.h5", read_copy}, {SAVED_TRACE, ".trace", read_member},
              {SAVED_CHECKPOINT, ".h5", read_step},      {SAVED_MARK, ".failed", read_step},
-             {SAVED_FOLDER, ".shards", read_step},      {SAVED_PIECE, "", read_piece}};
+             {SAVED_FOLDER, ".shards", read_step},      {SAVED_PIECE, "", read_piece},
+             {SAVED_SNAPSHOT, ".snapshot", read_member}};
 
 bool saved_parse(const char *name, unsigned levels, struct saved_file *file)
 {
@@ -254,6 +256,18 @@ static void close_removed(int fd)
         close(fd);
 }
 
+int saved_unlink(const char *path)
+{
+    char target[PATH_MAX];
+    ssize_t size = readlink(path, target, sizeof target - 1);
+    target[size > 0 ? size : 0] = '\0';
+    int result = unlink(path);
+    if (result == 0 && target[0] == '/' && strrchr(path, '/') &&
+        ends_with(target, strrchr(path, '/')))
+        unlink(target); /* A file that stays goes with the task's other files on that disk. */
+    return result;
+}
+
 /* The lock of unowned slots is held until they are removed. A member that is just creating them
  * then notices, and makes another file. */
 static int prune_file(const char *path, struct saved_file *file, saved_is_old *is_old,
@@ -262,7 +276,7 @@ static int prune_file(const char *path, struct saved_file *file, saved_is_old *i
     int code = ONWARD_OK, fd = file->level == SAVED_SLOTS && is_old ? saved_open(path) : -1;
     file->is_unowned = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0;
     bool goes = !is_old || is_old(context, file);
-    if (goes && unlink(path) != 0 && errno != ENOENT)
+    if (goes && (file->level & SAVED_COPIES ? saved_unlink : unlink)(path) != 0 && errno != ENOENT)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot remove", path);
     if (fd >= 0 && goes)
         close_removed(fd);
@@ -301,7 +315,7 @@ void saved_remove_empty(const char *path)
     rmdir(directory);
 }
 
-void saved_clear(const struct saved_place *place, unsigned levels)
+static void clear(const struct saved_place *place, unsigned levels)
 {
     char path[PATH_MAX];
     saved_prune(place, levels, NULL, NULL, NULL);
@@ -309,8 +323,27 @@ void saved_clear(const struct saved_place *place, unsigned levels)
         saved_remove_empty(path);
 }
 
+void saved_clear(const struct saved_place *place, unsigned levels)
+{
+    const struct saved_place disk = {local_disk_find(), place->task, place->run};
+    clear(place, levels);
+    if (disk.directory && disk.task)
+        clear(&disk, levels);
+}
+
 uint64_t saved_bytes(const struct saved_place *place)
 {
     char path[PATH_MAX];
-    return saved_directory(place, false, path, NULL) == ONWARD_OK ? file_tree_bytes(path) : 0;
+    struct saved_list list;
+    struct stat status;
+    uint64_t twice = 0;
+    uint64_t all =
+        saved_directory(place, false, path, NULL) == ONWARD_OK ? file_tree_bytes(path) : 0;
+    saved_list(place, SAVED_SNAPSHOT, &list, NULL);
+    for (uint32_t i = 0; i < list.count; i++)
+        if (saved_path(place, list.files[i].name, path, NULL) == ONWARD_OK &&
+            stat(path, &status) == 0 && status.st_nlink > 1)
+            twice += (uint64_t)status.st_blocks * 512;
+    free(list.files);
+    return all > twice ? all - twice : 0;
 }

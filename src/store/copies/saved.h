@@ -7,6 +7,7 @@
  *                                  step-00000120.r003-of-004.i0002.e0007.h5          shard
  *                                  step-00000120.r003-of-004.i0002.e0007.partner.h5  partner
  *                                  i2.PID.trace                                      trace
+ *                                  i2.r003.1.snapshot                                snapshot
  * In the run directory:
  *
  *     ckpt/step-00000120.h5                                                          checkpoint
@@ -33,9 +34,10 @@ enum saved_level {
     SAVED_CHECKPOINT = 1 << 4,
     SAVED_MARK = 1 << 5,
     SAVED_FOLDER = 1 << 6,
-    SAVED_PIECE = 1 << 7, /* any name: ask for this level only inside a folder */
+    SAVED_PIECE = 1 << 7,    /* any name: ask for this level only inside a folder */
+    SAVED_SNAPSHOT = 1 << 9, /* A script writes into it. Its shard is a hard link to it. */
     SAVED_COPIES = SAVED_SHARD | SAVED_PARTNER,
-    SAVED_ON_HOST = SAVED_SLOTS | SAVED_COPIES | SAVED_TRACE,
+    SAVED_ON_HOST = SAVED_SLOTS | SAVED_COPIES | SAVED_TRACE | SAVED_SNAPSHOT,
     SAVED_UNFINISHED = 1 << 8 /* no level: adds the unfinished files of the levels to a list */
 };
 
@@ -112,11 +114,14 @@ typedef bool saved_is_old(void *context, const struct saved_file *file);
  * are offered too. Returns the first error. */
 int saved_prune(const struct saved_place *place, unsigned levels, saved_is_old *is_old,
                 void *context, struct error *error);
-/* Removes all files of the levels from a host, and the directories that are empty then. */
+/* Removes a copy, and the file on the local disk if `path` is a link to one. Returns as unlink. */
+int saved_unlink(const char *path);
+/* Removes all files of the levels from a host and its local disk, and the directories that are
+ * empty then. */
 void saved_clear(const struct saved_place *place, unsigned levels);
 /* Removes the directories TASK.RUN and onward-UID above `path`, if they are empty. */
 void saved_remove_empty(const char *path);
-/* Returns the space that the files of all levels take. */
+/* Returns the space that the files of all levels take, without those on the local disk. */
 uint64_t saved_bytes(const struct saved_place *place);
 
 #endif

@@ -14,6 +14,7 @@ libstore_la_SOURCES += \
 	src/store/io/hash.h \
 	src/store/io/image.c \
 	src/store/io/image.h \
+	src/store/io/image_place.h \
 	src/store/io/read_queue.c \
 	src/store/io/read_queue.h \
 	src/store/io/record.h \

@@ -187,6 +187,7 @@ struct pass {
     const atomic_bool *stop;
     double pauses_per_byte; /* the longest pause per byte written, in nanoseconds */
     bool has_slots;
+    const void *placed; /* These data are in the file already. */
 };
 
 static int64_t worked_ns(void)
@@ -240,7 +241,9 @@ static int pass_bytes(struct pass *pass, const uint8_t *data, uint64_t bytes, ui
         piece = bytes - done < pass->piece_bytes ? bytes - done : pass->piece_bytes;
         if (pass->stop && atomic_load(pass->stop))
             return error_set(error, ONWARD_ERR_LOST, "%s: was given up", pass->path);
-        int code = file_write_at(pass->fd, data + done, piece, offset + done, pass->path, error);
+        int code = data == pass->placed ? ONWARD_OK
+                                        : file_write_at(pass->fd, data + done, piece, offset + done,
+                                                        pass->path, error);
         if (code == ONWARD_OK && pass->hash)
             XXH3_128bits_update(pass->hash, data + done, piece);
         if (code == ONWARD_OK && pass->sums)
@@ -278,7 +281,7 @@ static int pass_file(struct image *image, struct pass *pass, uint64_t bytes, str
         if (region->offset < at || region->bytes > bytes - region->offset)
             return error_set(error, ONWARD_ERR_IO, "%s: its layout is not usable", pass->path);
         int code = pass_gap(pass, image->memory_fd, at, region->offset, error);
-        if (code == ONWARD_OK && region->data && pass->sums && !image->is_behind)
+        if (code == ONWARD_OK && region->data && pass->sums && !image->is_behind && !image->place)
             block_sums_expect(pass->sums, region->data, region->bytes);
         if (code == ONWARD_OK && region->data)
             code = pass_bytes(pass, region->data, region->bytes, region->offset, error);
@@ -313,6 +316,11 @@ static int write_all(struct image *image, struct pass *pass, uint64_t *bytes, ch
 {
     *bytes = image->taken_bytes;
     int code = *bytes > 0 ? ONWARD_OK : lay_out(image, bytes, error);
+    if (code == ONWARD_OK && image->place && *bytes < image->place->least_bytes) {
+        *bytes = image->place->least_bytes;
+        if (ftruncate(image->memory_fd, (off_t)*bytes) != 0)
+            code = error_set_errno(error, ONWARD_ERR_IO, errno, "cannot lay out a file in memory");
+    }
     if (image->is_behind && *bytes > 0) {
         pass->pauses_per_byte = longest_pauses(*bytes);
         pass->has_slots = image_has_slots(image);
@@ -337,6 +345,7 @@ static int write_image(struct image *image, int fd, const char *path, uint64_t *
     bool is_sealed = image->guard == IMAGE_SEALED, has_blocks = image->guard == IMAGE_BLOCKS;
     struct pass pass = {.fd = fd, .path = path, .buffer = malloc(PIECE_BYTES), .stop = image->stop};
     pass.piece_bytes = file_is_in_memory(fd) ? PIECE_BYTES : DISK_PIECE_BYTES;
+    pass.placed = image->place ? image->regions[0].data : NULL;
     int code = ONWARD_ERR_MEMORY;
     if (is_sealed && (pass.hash = XXH3_createState()))
         XXH3_128bits_reset(pass.hash);
@@ -357,6 +366,20 @@ int image_store(struct image *image, int fd, const char *path, struct error *err
     uint64_t bytes = 0;
     char sum[SUMMED_SUM_BYTES];
     return write_image(image, fd, path, &bytes, sum, error);
+}
+
+int image_complete(struct image *image, const struct image_place *place, uint64_t *bytes, char *sum,
+                   struct error *error)
+{
+    if (image->region_count != 1 || image->regions[0].offset != place->offset)
+        return error_set(error, ONWARD_ERR_ARGUMENT, "%s: expected one dataset at byte %" PRIu64,
+                         place->path, place->offset);
+    image->place = place;
+    int code = write_image(image, place->fd, place->path, bytes, sum, error);
+    image->place = NULL;
+    if (code == ONWARD_OK && ftruncate(place->fd, (off_t)*bytes) != 0)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", place->path);
+    return code;
 }
 
 int image_save(struct image *image, const char *path, uint64_t *bytes, char *sum,

@@ -19,6 +19,7 @@
 
 #include "base/error.h"
 #include "store/io/fence.h"
+#include "store/io/image_place.h"
 
 enum { IMAGE_SEAL_BYTES = 512 };
 
@@ -41,11 +42,12 @@ struct image {
     int write_errno; /* the errno of the first failed write to memory_fd, or 0 */
     hid_t file;      /* the HDF5 file, open until the image is saved or taken in */
     enum image_guard guard;
-    uint64_t taken_bytes;         /* the file's size after image_take_in; 0 before */
-    const atomic_bool *stop;      /* saving is cancelled once this is true; may be NULL */
-    const struct fence *fence;    /* checked before the rename; may be NULL */
-    bool is_behind;               /* saved in the background, with pauses for the workers */
-    struct image_region *regions; /* in order of offset once laid out */
+    uint64_t taken_bytes;            /* the file's size after image_take_in; 0 before */
+    const atomic_bool *stop;         /* saving is cancelled once this is true; may be NULL */
+    const struct fence *fence;       /* checked before the rename; may be NULL */
+    bool is_behind;                  /* saved in the background, with pauses for the workers */
+    const struct image_place *place; /* only in image_complete */
+    struct image_region *regions;    /* in order of offset once laid out */
     uint32_t region_count;
 };
 
@@ -86,6 +88,12 @@ int image_save(struct image *image, const char *path, uint64_t *bytes, char *sum
 /* Writes the image to fd, leaving holes for datasets without data. IMAGE_BLOCKS allows no such
  * datasets. `path` is used only in error messages. */
 int image_store(struct image *image, int fd, const char *path, struct error *error);
+
+/* Writes all of an IMAGE_BLOCKS image but those data, and cuts the file to its length. `bytes` and
+ * `sum` receive the results of block_sums_write. Returns ONWARD_ERR_ARGUMENT, and writes nothing,
+ * if the dataset has another offset. */
+int image_complete(struct image *image, const struct image_place *place, uint64_t *bytes, char *sum,
+                   struct error *error);
 
 /* Checks a sealed file's length and checksum. Errors: CORRUPT, NOT_FOUND, IO, MEMORY. */
 int image_check_seal(const char *path, struct error *error);

@@ -193,6 +193,19 @@ struct run_flight {
     uint64_t bytes; /* the memory that all workers hold for it; 0 if nothing is being copied */
 };
 
+/* The newest copies of the ranks' own states. A step is -1 if there is no such copy. */
+struct run_copies {
+    bool are_known;
+    int64_t own_step;  /* This copy outlives all processes. */
+    int64_t sent_step; /* This one outlives a host. */
+};
+
+/* The steps that a failure would lose now. */
+struct run_risk {
+    bool is_known;
+    uint32_t process_steps, host_steps;
+};
+
 struct run_flights {
     struct run_flight partner; /* to the memory of another host */
     struct run_flight shared;  /* to the run directory */
@@ -247,6 +260,7 @@ struct run_status {
     struct run_slow slow;
     struct run_interval interval;
     struct run_flights in_flight;
+    struct run_risk at_risk;
     double stop_in_s; /* the time until the task stops for its time limit; negative: never */
     double detect_s;  /* a member that is silent for so long is lost; 0: no detection */
     char host[RUNDIR_HOST_BYTES]; /* the controller's host */

@@ -73,6 +73,13 @@ static json_t *encode_flight(const struct run_flight *flight)
                              : json_null();
 }
 
+static json_t *encode_risk(const struct run_risk *risk)
+{
+    return risk->is_known ? json_pack("{s:I, s:I}", "process", (json_int_t)risk->process_steps,
+                                      "host", (json_int_t)risk->host_steps)
+                          : json_null();
+}
+
 static json_t *encode_slow(const struct run_slow *slow)
 {
     json_t *list = json_array();
@@ -113,6 +120,7 @@ json_t *rundir_encode_status(const struct run_status *status)
         failed |= json_object_set_new(root, fields[i].key, encode_field(&fields[i], status));
     failed |= json_object_set_new(root, "metrics", rundir_encode_metrics(status));
     failed |= json_object_set_new(root, "in_flight", flights);
+    failed |= json_object_set_new(root, "steps_at_risk", encode_risk(&status->at_risk));
     failed |= json_object_set_new(root, "slow", encode_slow(&status->slow));
     if (!failed)
         return root;
@@ -151,6 +159,13 @@ static void decode_flight(const json_t *flights, const char *level, struct run_f
     json_int_t bytes = json_integer_value(json_object_get(one, "bytes"));
     flight->step = json_integer_value(json_object_get(one, "of_step"));
     flight->bytes = bytes > 0 ? (uint64_t)bytes : 0;
+}
+
+static struct run_risk decode_risk(const json_t *risk)
+{
+    return (struct run_risk){json_is_object(risk),
+                             (uint32_t)json_integer_value(json_object_get(risk, "process")),
+                             (uint32_t)json_integer_value(json_object_get(risk, "host"))};
 }
 
 static void decode_slow(const json_t *list, struct run_slow *slow)
@@ -204,6 +219,7 @@ static int decode_status(json_t *root, struct run_status *status, json_error_t *
     decode_metrics(json_object_get(root, "metrics"), &found);
     decode_flight(json_object_get(root, "in_flight"), "partner", &found.in_flight.partner);
     decode_flight(json_object_get(root, "in_flight"), "shared", &found.in_flight.shared);
+    found.at_risk = decode_risk(json_object_get(root, "steps_at_risk"));
     decode_slow(json_object_get(root, "slow"), &found.slow);
     *status = found;
     return 0;

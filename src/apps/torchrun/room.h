@@ -1,0 +1,57 @@
+/* room.h - keeps a task's snapshots within the room that its scripts leave.
+ *
+ * The members agree on a plan (core/storage.h) once they know the sizes, and again when a size has
+ * changed or memory runs short. A start never goes back to an earlier plan.
+ *
+ * A large state has two files for each rank. One holds the newest copy. The other one takes the
+ * next snapshot, once all partners have that copy and no checkpoint reads the file any more. */
+#ifndef TORCHRUN_ROOM_H
+#define TORCHRUN_ROOM_H
+
+#include "apps/torchrun/protocol.h"
+#include "apps/torchrun/snapshot_files.h"
+#include "mpi/team_calls.h"
+
+struct room {
+    struct onward *ow;
+    struct snapshot_files files;
+    enum storage_plan plan;
+    bool is_planned, is_large;       /* these and the plan are the same for all members */
+    bool is_short;                   /* the script has needed the memory of the free files */
+    struct error failure;            /* a file of this plan could not be made */
+    uint64_t planned_bytes;          /* of this rank's part */
+    int64_t own_bytes, others_bytes; /* of one set of this host, and of the largest host */
+    pid_t script;                    /* 0: it has not connected */
+    bool is_apart; /* from this member's control groups */
+    int64_t peak_bytes, noted_bytes; /* of the scripts' memory (runtime/state/host_room.h) */
+    bool is_note_a_guess;
+    int64_t look_ns;
+    uint64_t kill_count;
+};
+
+int room_open(struct room *room, struct onward *ow, struct error *error);
+/* Returns the file for _script/spill.py, on the local disk if there is one; -1 with ow->error. */
+int room_open_spill(struct room *room, bool *has_disk);
+/* Call this often while the script runs. Gives memory back when the script needs it. */
+void room_watch(struct room *room, pid_t script);
+/* Call this if SIGKILL has ended the script. After a kill for memory the next start takes none. */
+void room_note_kill(struct room *room);
+
+/* Returns whether this member needs a new plan, for a part of that size; 0: it is unknown. */
+bool room_wants_plan(const struct room *room, uint64_t part_bytes);
+/* Collective. Returns false if the team gives up. */
+bool room_plan(struct room *room, const struct team *team, uint64_t part_bytes);
+
+/* Returns whether a file is ready for a copy, and otherwise prepares one if there is room. */
+bool room_prepare(struct room *room);
+
+enum room_need {
+    ROOM_FOR_COPY,
+    ROOM_FOR_CHECKPOINT, /* which can be ordered again */
+    ROOM_AT_ANY_COST     /* even if the script has to write into the run directory */
+};
+/* Returns the file for a snapshot, or NULL. Unless `may_displace`, older copies stay. */
+struct snapshot_file *room_take(struct room *room, enum room_need need, bool may_displace,
+                                struct script_target *target);
+
+#endif

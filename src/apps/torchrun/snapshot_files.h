@@ -1,0 +1,56 @@
+/* snapshot_files.h - the files that a rank's script writes its snapshots into.
+ *
+ * A file becomes the host's copy by a second name (copy_adopt), so the state is written once. When
+ * the runtime has removed that name, the file is free for the next snapshot. Its pages stay
+ * reserved, mapped and pinned meanwhile. A file in the run directory becomes a checkpoint's shard,
+ * and serves only once. */
+#ifndef TORCHRUN_SNAPSHOT_FILES_H
+#define TORCHRUN_SNAPSHOT_FILES_H
+
+#include <limits.h>
+
+#include "base/background.h"
+#include "core/storage.h"
+#include "runtime/member/handle.h"
+
+enum { SNAPSHOT_MOST_FILES = 8 };
+
+struct snapshot_file {
+    char path[PATH_MAX]; /* "": this entry is unused */
+    int fd;
+    enum storage_tier tier;
+    bool is_in_memory, is_handed_out, is_preparing;
+    char *bytes; /* the mapping, or NULL */
+    uint64_t mapped_bytes, pinned_bytes;
+    int64_t step; /* of the snapshot in it */
+    struct background_task preparing;
+};
+
+struct snapshot_files {
+    struct onward *ow;
+    struct snapshot_file list[SNAPSHOT_MOST_FILES];
+    uint64_t offset;     /* of the part in each file */
+    uint64_t generation; /* counts the files that were given up */
+    uint32_t made_count;
+};
+
+/* Removes the files that earlier starts have left. */
+int snapshot_files_open(struct snapshot_files *files, struct onward *ow, struct error *error);
+/* Removes the files' own names. The copies stay. */
+void snapshot_files_close(struct snapshot_files *files);
+
+uint32_t snapshot_files_count(const struct snapshot_files *files, enum storage_tier tier);
+/* Returns a free file of the tier, or NULL. A file whose pages are still being reserved is left
+ * out, unless the caller `waits` for it. */
+struct snapshot_file *snapshot_files_find(struct snapshot_files *files, enum storage_tier tier,
+                                          bool waits);
+/* Makes a file, or returns NULL with an error. A thread reserves the pages for a part of
+ * part_bytes, unless that is 0. */
+struct snapshot_file *snapshot_files_add(struct snapshot_files *files, enum storage_tier tier,
+                                         uint64_t part_bytes, struct error *error);
+/* Gives up the free files of all tiers but `kept`, which may be STORAGE_TIER_COUNT. */
+void snapshot_files_release(struct snapshot_files *files, enum storage_tier kept);
+/* Maps all that the script has written. */
+int snapshot_file_map(struct snapshot_file *file, uint64_t *file_bytes, struct error *error);
+
+#endif

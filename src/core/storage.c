@@ -1,0 +1,49 @@
+/* storage.c - see storage.h. */
+#include "core/storage.h"
+
+enum { RESERVE_DIVISOR = 10, LEAST_RESERVE_BYTES = 16 << 20 };
+
+static const struct {
+    enum storage_tier own, others;
+} plans[STORAGE_PLAN_COUNT] = {[STORAGE_ALL_LOCAL] = {STORAGE_LOCAL, STORAGE_LOCAL},
+                               [STORAGE_OTHERS_ON_DISK] = {STORAGE_LOCAL, STORAGE_DISK},
+                               [STORAGE_ALL_ON_DISK] = {STORAGE_DISK, STORAGE_DISK},
+                               [STORAGE_OWN_ONLY] = {STORAGE_LOCAL, STORAGE_NOWHERE},
+                               [STORAGE_CHECKPOINTS_ONLY] = {STORAGE_NOWHERE, STORAGE_NOWHERE}};
+
+enum storage_tier storage_own_tier(enum storage_plan plan)
+{
+    return plans[plan].own;
+}
+
+enum storage_tier storage_others_tier(enum storage_plan plan)
+{
+    return plans[plan].others;
+}
+
+int64_t storage_left_bytes(const struct storage_host *host, enum storage_plan plan,
+                           enum storage_tier tier)
+{
+    int64_t needed_bytes = (plans[plan].own == tier ? host->own_bytes : 0) +
+                           (plans[plan].others == tier ? host->others_bytes : 0);
+    if (tier == STORAGE_NOWHERE)
+        return INT64_MAX;
+    return (host->room_bytes[tier] > 0 ? host->room_bytes[tier] : 0) - needed_bytes;
+}
+
+bool storage_fits(const struct storage_host *host, enum storage_plan plan)
+{
+    return storage_left_bytes(host, plan, STORAGE_LOCAL) >= 0 &&
+           storage_left_bytes(host, plan, STORAGE_DISK) >= 0;
+}
+
+int64_t storage_reserve_bytes(int64_t peak_bytes)
+{
+    return LEAST_RESERVE_BYTES + peak_bytes / RESERVE_DIVISOR;
+}
+
+int64_t storage_free_memory_bytes(int64_t available_bytes, int64_t used_bytes, int64_t peak_bytes)
+{
+    peak_bytes = peak_bytes > used_bytes ? peak_bytes : used_bytes;
+    return available_bytes - (peak_bytes - used_bytes) - storage_reserve_bytes(peak_bytes);
+}

@@ -1,0 +1,147 @@
+/* host_room.c - see host_room.h. */
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE 1 /* memfd_create, fallocate */
+#endif
+#include "runtime/state/host_room.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "store/copies/local_disk.h"
+#include "store/copies/local_strays.h"
+#include "store/io/file.h"
+
+/* Other programs write to the local disk too, so copies leave a part of its free space alone. */
+enum { DISK_RESERVE_DIVISOR = 5 };
+/* Without a note, a script counts as so many times as large as what is restored. */
+enum { ASSUMED_PEAK_FACTOR = 3 };
+
+static int64_t bounded(uint64_t bytes)
+{
+    return bytes < INT64_MAX / 4 ? (int64_t)bytes : INT64_MAX / 4;
+}
+
+int64_t host_room_read_peak(const struct onward *ow)
+{
+    char path[PATH_MAX];
+    uint64_t bytes = 0;
+    FILE *file = file_join(path, sizeof path, ow->run.path, "script/memory", NULL) == ONWARD_OK
+                     ? fopen(path, "re")
+                     : NULL;
+    if (!file)
+        return 0;
+    if (fscanf(file, "%" SCNu64, &bytes) != 1)
+        bytes = 0;
+    fclose(file);
+    return bounded(bytes);
+}
+
+void host_room_note_peak(const struct onward *ow, int64_t peak_bytes)
+{
+    char path[PATH_MAX], temporary[PATH_MAX];
+    int fd;
+    if (file_join(path, sizeof path, ow->run.path, "script/memory", NULL) != ONWARD_OK ||
+        file_temporary(path, temporary, sizeof temporary, &fd, NULL) != ONWARD_OK)
+        return;
+    bool is_written = dprintf(fd, "%" PRId64 "\n", peak_bytes) > 0;
+    if (close(fd) != 0 || !is_written || rename(temporary, path) != 0)
+        unlink(temporary);
+}
+
+struct saved_place host_room_place(const struct onward *ow, enum storage_tier tier, char *buffer)
+{
+    struct saved_place place = handle_place(ow);
+    if (tier == STORAGE_DISK)
+        place.directory = local_disk_find();
+    if (tier != STORAGE_NOWHERE)
+        return place;
+    bool fits = file_join(buffer, PATH_MAX, ow->run.path, "ckpt", NULL) == ONWARD_OK;
+    return (struct saved_place){.directory = fits ? buffer : NULL};
+}
+
+int host_room_make(const struct onward *ow, enum storage_tier tier, char *path, struct error *error)
+{
+    char buffer[PATH_MAX];
+    struct saved_place place = host_room_place(ow, tier, buffer);
+    if (!place.directory)
+        return error_set(error, ONWARD_ERR_NO_SPACE, "host %s has no local disk", ow->host);
+    int code = saved_directory(&place, true, path, error);
+    if (code == ONWARD_OK && tier == STORAGE_DISK)
+        local_note_home(&place, ow->run.path);
+    return code == ONWARD_OK && tier == STORAGE_NOWHERE ? file_make_directories(path, error) : code;
+}
+
+int64_t host_room_free_memory(const struct memory_use *use, int64_t peak_bytes)
+{
+    return storage_free_memory_bytes(bounded(use->available_bytes), bounded(use->private_bytes),
+                                     peak_bytes);
+}
+
+void host_room_measure(const struct onward *ow, const struct memory_use *use, int64_t peak_bytes,
+                       struct storage_host *host)
+{
+    for (enum storage_tier tier = STORAGE_LOCAL; tier < STORAGE_NOWHERE; tier++) {
+        struct saved_place place = host_room_place(ow, tier, NULL);
+        int64_t *room = &host->room_bytes[tier];
+        *room = 0;
+        if (!place.directory)
+            continue;
+        uint64_t held = saved_bytes(&place);
+        *room = local_free_bytes(place.directory) + bounded(held);
+        *room -= tier == STORAGE_DISK ? *room / DISK_RESERVE_DIVISOR : 0;
+        /* The copies of an earlier job count against another control group. */
+        int64_t memory = host_room_free_memory(use, peak_bytes) +
+                         bounded(held < use->shared_bytes ? held : use->shared_bytes);
+        if (memory < *room && local_is_in_memory(place.directory))
+            *room = memory;
+    }
+}
+
+int host_room_open_unnamed(const struct onward *ow, enum storage_tier tier, struct error *error)
+{
+    char directory[PATH_MAX], path[PATH_MAX];
+    const char *disk = tier == STORAGE_DISK ? local_disk_find() : NULL;
+    int fd = -1;
+    if (tier == STORAGE_LOCAL)
+        fd = memfd_create("onward-restored", MFD_CLOEXEC);
+    else if ((!disk && host_room_make(ow, tier, directory, error) != ONWARD_OK) ||
+             file_join(path, sizeof path, disk ? disk : directory, "onward.XXXXXX", error) !=
+                 ONWARD_OK)
+        return -1;
+    else if ((fd = mkostemp(path, O_CLOEXEC)) >= 0)
+        unlink(path);
+    if (fd < 0)
+        error_set_errno(error, ONWARD_ERR_MEMORY, errno, "no file for a rank's restored state");
+    return fd;
+}
+
+int host_room_open_scratch(const struct onward *ow, uint64_t bytes, uint64_t host_bytes,
+                           struct error *error)
+{
+    struct memory_use use = memory_look("", 0);
+    struct error problem = {0};
+    int64_t peak_bytes = host_room_read_peak(ow);
+    if (peak_bytes == 0)
+        peak_bytes = bounded(use.private_bytes + ASSUMED_PEAK_FACTOR * host_bytes);
+    bool fits = host_room_free_memory(&use, peak_bytes) >= bounded(host_bytes);
+    for (enum storage_tier tier = fits ? STORAGE_LOCAL : STORAGE_DISK; tier <= STORAGE_NOWHERE;
+         tier++) {
+        int fd = host_room_open_unnamed(ow, tier, &problem);
+        if (fd < 0)
+            continue;
+        /* Reserving the pages gives an error where touching them would give SIGBUS. */
+        if (fallocate(fd, 0, 0, (off_t)bytes) == 0 ||
+            (errno == EOPNOTSUPP && ftruncate(fd, (off_t)bytes) == 0))
+            return fd;
+        error_set_errno(&problem, ONWARD_ERR_MEMORY, errno, "%s", ow->run.path);
+        close(fd);
+    }
+    error_set(error, ONWARD_ERR_MEMORY, "no room for %" PRIu64 " bytes of a rank's state: %.600s",
+              bytes, problem.text);
+    return -1;
+}
