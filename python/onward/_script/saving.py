@@ -122,8 +122,8 @@ class Saver:
             manifest = {"format": FORMAT, "state": copy.tree, "place": _pack(self._place.describe(), blobs),
                         "chance": self._start.chance.record, "learned": sorted(rewriting.learned),
                         "model": tensors, **checks}
-            text = json.dumps(manifest, separators=(",", ":"), check_circular=False).encode()
-            is_under_way = self._transfer.begin(target, (text, files.note(step)), blobs,
+            head = json.dumps(manifest, separators=(",", ":"), check_circular=False).encode()
+            is_under_way = self._transfer.begin(target, (head, files.note(step)), blobs,
                                                 self._list_updated() if has_gpu else set())
             self._saving_ns = time.monotonic_ns() - begin_ns - self._transfer.once_ns
             for text in (*omissions.describe(capture), *self._describe_running(running), *files.warnings()):

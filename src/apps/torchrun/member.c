@@ -632,10 +632,10 @@ static bool start(struct member *member, struct gang_order *order)
     order->port = (uint32_t)port;
     return check(member, rank_process_begin(member->process, ow->run.path, order, &ow->error)) &&
            (!part || check(member, snapshot_restore(&member->snapshot, ow, &member->team, part,
-                                                    member->restored_bytes)))
- &&
+                                                    member->restored_bytes))) &&
            (!member->process->is_of_step ||
-            check(member, step_rank_publish_files(&member->process->step, ow->run.path, ow->role.rank, part, &ow->error)));
+            check(member, step_rank_publish_files(&member->process->step, ow->run.path,
+                                                  ow->role.rank, part, &ow->error)));
 }
 
 void member_work(struct onward *ow, struct rank_process *process, struct retries retries)

@@ -22,7 +22,7 @@ struct room {
     uint64_t planned_bytes;          /* of this rank's part */
     int64_t own_bytes, others_bytes; /* of one set of this host, and of the largest host */
     pid_t script;                    /* 0: it has not connected */
-    bool is_apart; /* from this member's control groups */
+    bool is_apart;                   /* from this member's control groups */
     int64_t peak_bytes, noted_bytes; /* of the scripts' memory (runtime/state/host_room.h) */
     bool is_note_a_guess;
     int64_t look_ns;
