@@ -341,6 +341,30 @@ def labels_from_the_model():
     return model
 
 
+def labels_from_a_changing_model(spare=1):
+    model, optimizer = begin()
+    data, handle, tap = torch.randn(36, 4), None, None
+    for epoch in range(4):
+        with torch.no_grad():
+            scores = model(data) + (tap[-1] if tap else 0)
+        for turn, x in enumerate([each.clone() for each in (data + scores).split(4)]):
+            update(model, optimizer, x)
+            if turn == 4:  # Each change lies between a head and some of the copies from its epoch.
+                handle and handle.remove()
+                tap = []
+                handle = model[3].register_forward_hook(
+                    lambda _, __, out, seen=tap, by=epoch: seen.append(out.mean().item()) or out * (2 + by))
+                model[2].p += 0.1
+                model.append(torch.nn.Linear(1, 1))
+                model[-1].weight.data = model[-1].weight.data.repeat(spare, 1)[:1]  # in a larger storage
+                optimizer.add_param_group({"params": model[-1].parameters()})
+    return model
+
+
+def labels_from_a_model_that_grows_much():
+    return labels_from_a_changing_model(3 << 20)
+
+
 def large_labels_from_the_epoch_before():
     model, optimizer = begin()
     data = torch.randn(36, 1 << 16)

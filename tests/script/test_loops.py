@@ -11,7 +11,7 @@ SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_fo
     lasting_iterator lasting_workers lasting_workers_reset labels_from_the_model generator_in_field
     large_labels_from_the_epoch_before teacher_from_the_first_phase thread_prefetches thread_for_each_epoch
     thread_serves saves_in_the_background persistent_stream thread_drains_generator executor_prefetches
-    steps_by_map lasting_workers_by_next""".split()
+    steps_by_map lasting_workers_by_next labels_from_a_changing_model""".split()
 
 
 @pytest.mark.parametrize("shape", SHAPES)
@@ -28,6 +28,13 @@ def test_comes_back_twice(task, shape):
     assert made.start(15, KILL="14").status != 0
     assert max(made.snapshots) > 20
     assert made.start(max(made.snapshots)).result["value"] == expected["value"]
+
+
+def test_head_gets_layers_that_no_light_copy_can_hold(task):
+    made = task("shapes_loops.labels_from_a_model_that_grows_much")
+    made.start(saves=lambda step: step == 25, KILL="29")
+    again = made.start(25, saves=lambda _: False, KILL="7")
+    assert (again.difference, again.warnings, again.is_verified) == (None, [], True)
 
 
 def test_stream_that_shuffles_is_read_again(task):

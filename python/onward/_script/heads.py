@@ -1,7 +1,8 @@
-"""Gives the head of a turn the weights that it had, if it runs a model before the turn's first step.
+"""Gives the head of a turn the models that it had, if it runs one before the turn's first step.
 
-Such a *head* may label the data of its epoch, or weigh its samples. A light copy has no weights, so the
-modules that a head calls are noted as they are called. A new start loads them at the same calls.
+Such a *head* may label the data of its epoch, or weigh its samples. A light copy has no models. So the head's
+first call of a module gets a copy with their hooks, attributes and layers, and each module's first call notes
+its weights. A new start loads both at the same calls.
 """
 from typing import Any, Callable, ContextManager, List, Optional
 
@@ -44,7 +45,7 @@ def _watch(where: Place, meet: Callable[[Any], None]) -> None:
     where.end_head, torch.nn.Module.__call__ = end, call
 
 
-def note(where: Place, is_constant: Callable[[Any], bool],
+def note(where: Place, copy_models: Callable[[], Copy], is_constant: Callable[[Any], bool],
          working: Callable[[], ContextManager[None]]) -> Copy:
     """Returns a copy that fills as the head runs, each time within working()."""
     copy, known = Copy({"calls": []}, []), set()
@@ -58,6 +59,8 @@ def note(where: Place, is_constant: Callable[[Any], bool],
 
     def meet(module: Any) -> None:
         with working():
+            if not copy.tree["calls"]:
+                copy.tree["variables"], copy.blobs[:] = copy_models()
             copy.tree["calls"].append(
                 [[each.training for each in module.modules()], list(map(keep, _storages(module)))])
 
@@ -65,10 +68,12 @@ def note(where: Place, is_constant: Callable[[Any], bool],
     return copy
 
 
-def load(where: Place, copy: Copy) -> None:
-    calls = iter(copy.tree["calls"])
+def load(where: Place, copy: Copy, load_models: Callable[[Copy], None]) -> None:
+    calls, unloaded = iter(copy.tree["calls"]), dict(copy.tree)
 
     def meet(module: Any) -> None:
+        if "variables" in unloaded:  # A copy of an earlier release has only the weights.
+            load_models(Copy(unloaded.pop("variables"), copy.blobs))
         modes, blobs = next(calls, ((), ()))
         for each, mode in zip(module.modules(), modes):
             vars(each)["training"] = mode

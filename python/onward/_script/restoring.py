@@ -1,5 +1,6 @@
 """Loads the copies of a snapshot, as a new start comes to their places."""
 import contextlib
+import functools
 import traceback
 from typing import Any, Dict, Iterator, List, Optional
 
@@ -66,7 +67,12 @@ class Restorer:
                 self._state.load_variables(self._state.open(self._place.stack[-1], self._full_copy()), False)
         self.load_exit(copy)
         if head_copy and head_copy["tree"]["calls"]:
-            heads.load(self._place, self._unpack(head_copy))
+            heads.load(self._place, self._unpack(head_copy),
+                       functools.partial(self._load_models, self._place.stack[-1]))
+
+    def _load_models(self, loop: Loop, copy: Copy) -> None:
+        with self._finding_way():
+            self._state.load_variables(self._state.open(loop, copy))
 
     def load_exit(self, copy: Any) -> None:
         with self._finding_way():

@@ -60,18 +60,26 @@ class Saver:
         self._top_s = 0.0
         with self._copying_top(loop):
             loop.top_copy = self._state.copy(loop, True)[0]
-            loop.head_copy = heads.note(self._place, self._is_constant, lambda: self._copying_top(loop))
+            loop.head_copy = heads.note(self._place, lambda: self._copy_models(loop), self._is_constant,
+                                        lambda: self._copying_top(loop))
+
+    def _list_optimizer_states(self) -> Set[int]:
+        assert self._state.baseline
+        states = [vars(each).get("state") for each in self._updates.optimizers]
+        return {id(each) for each in states if self._state.baseline.find(each)}
+
+    def _copy_models(self, loop: Loop) -> Copy:
+        copy, capture = self._state.copy(loop, True, self._list_optimizer_states(), has_models=True)
+        if loop.top_copy:
+            loop.top_copy.tree["lacks_young_model"] |= capture.lacks_young_model
+        return copy
 
     def copy_exit(self, is_outermost: bool) -> Optional[Copy]:
         """The code between two trainings may export the model, or make data or a teacher of it. So the copy
         from a training's end has the weights, and lacks only the state of step 1's optimizers."""
-        loop, baseline = self._place.stack[-1], self._state.baseline
-        assert baseline
         is_light = not is_outermost or len(self._place.stack[0].exits) >= _MOST_WHOLE_EXITS
         with self._surviving(), undisturbed():
-            states = [vars(each).get("state") for each in self._updates.optimizers]
-            left_out = {id(each) for each in states if baseline.find(each)}
-            copy = self._state.copy(loop, is_light, left_out)[0]
+            copy = self._state.copy(self._place.stack[-1], is_light, self._list_optimizer_states())[0]
             return copy if is_light else Copy(copy.tree, self._spill.keep(copy.blobs))
         return None
 

@@ -65,13 +65,14 @@ class State:
             self._start.give_up(f"the search of the variables has failed: {type(error).__name__}: {error}")
             return Baseline({}, Sight(), has_modules=False)
 
-    def copy(self, loop: Loop, is_light: bool, left_out: Collection[int] = ()) -> Tuple[Copy, Capture]:
+    def copy(self, loop: Loop, is_light: bool, left_out: Collection[int] = (),
+             has_models: bool = False) -> Tuple[Copy, Capture]:
         assert self.baseline
         functions = self._functions(loop)
         describe = functools.partial(self._iterators.describe, loop.place.stack)
         capture = Capture(self.baseline, describe, is_light, functions, left_out)
         # Loading processes keep the data that they were forked with, and no later load reaches them.
-        capture.has_data = self._iterators.loaders.has_workers
+        capture.has_data, capture.has_models = self._iterators.loaders.has_workers, has_models
         extra = {"generators": generators.read(generators.everywhere()), "clocks": clocks.read(),
                  "counts": {"step": self._iterators.step, "met": self._iterators.met,
                             "trackers": self._start.trackers.counts},

@@ -35,11 +35,13 @@ class Capture(Nodes):
         baseline = self._baseline
         baseline.forget_dead()
         self._occupied = baseline.occupied()
+        has_heavy = self.has_models or not self._is_light
         entries = [each for each in self._occupied
-                   if each.kind is not Kind.ALONE and not (self._is_light and each.is_heavy)]
+                   if each.kind is not Kind.ALONE and (has_heavy or not each.is_heavy)]
         if self._sight.ignored or self._left_out:
             entries = [each for each in entries if not baseline.is_ignored(each, self._left_out)]
-        memories = [found for each in entries if each.kind in (Kind.TENSOR, Kind.ARRAY)
+        memories = [found for each in entries
+                    if each.kind in (Kind.TENSOR, Kind.ARRAY) and not (self._is_light and each.is_heavy)
                     if (found := self._guarded(self._memory, each))]
         changes = [[self.path(each), changed] for each in entries
                    if (changed := self._guarded(self._changes, each))]
@@ -57,6 +59,7 @@ class Capture(Nodes):
             "paths": self._paths,
             "objects": self._objects,
             "is_light": self._is_light,
+            "has_models": self.has_models,
             "lacks_young_model": self.lacks_young_model,
         }
 

@@ -45,6 +45,7 @@ class Omission(NamedTuple):
 class Nodes:
     """Capture says what the arguments mean."""
     has_data = False  # A light copy also holds long containers, and much more memory of the host.
+    has_models = False  # A light copy also holds the models, but for the weights of the baseline.
 
     def __init__(self, baseline: Baseline, describe_iterator: Callable[[Any], Any], is_light: bool,
                  frames: Optional[Dict[str, Any]] = None, left_out: Collection[int] = ()) -> None:
@@ -88,6 +89,13 @@ class Nodes:
         self._light_bytes += size if fits else 0
         self._gaps += not fits
         return fits
+
+    def _has_room_for(self, heavy: Any) -> bool:
+        """Whether a light copy takes a young module or weight."""
+        if is_a(heavy, torch.Tensor):
+            return self.has_models and heavy.is_cpu and memory.has_storage(heavy) \
+                and self._light_bytes + heavy.untyped_storage().nbytes() <= _LIGHT_BYTES
+        return self.has_models and is_a(heavy, torch.nn.Module)
 
     def _blob(self, data: Any) -> int:
         self.blobs.append(data.clone() if self._is_light else data)
@@ -272,7 +280,7 @@ class Nodes:
             return ["value", name, self.node(rules.value_row(kind).split(value))]
         if kind is tuple:
             return ["tuple", list(value) if is_flat(value) else self._list(value)]
-        if self._is_light and is_heavy(value):
+        if self._is_light and is_heavy(value) and not self._has_room_for(value):
             self._gaps, self.lacks_young_model = self._gaps + 1, True
             return KEEP
         if how is Kind.ARRAY:

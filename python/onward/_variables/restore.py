@@ -81,6 +81,7 @@ class Restore(Maker):
         """
         self._made.clear()
         self._claimed.clear()
+        self.unmade.clear()  # The first call may have lacked an iterator that is there now.
         tree, baseline = self._tree, self._baseline
         goes_back |= self._is_complete and tree.get("lacks_young_model", False)  # A full copy has come first.
         if "settings" in tree:  # Imports need the path.
@@ -92,11 +93,12 @@ class Restore(Maker):
                 self._load_hidden(self._entries[path], found["parts"])
         occupied = set(map(id, baseline.occupied()))
         left_out = {id(self.base(path)) for path in tree.get("left_out", ())}
+        has_all = not tree["is_light"] or tree.get("has_models")
         for entry in baseline.entries:
             if id(entry) not in occupied and id(entry) not in changes:
                 continue
             found, value = changes.get(id(entry), {}), entry.get()
-            is_covered = found or not tree["is_light"] or goes_back and not entry.is_heavy or entry.is_stale
+            is_covered = found or has_all or goes_back and not entry.is_heavy or entry.is_stale
             if value is not ABSENT and is_covered and not entry.error \
                     and not baseline.is_ignored(entry, left_out):
                 self._load_entry(entry, value, found)
