@@ -164,6 +164,7 @@ python_files = \
 	python/onward/_variables/frames.py \
 	python/onward/_variables/functions.py \
 	python/onward/_variables/kept.py \
+	python/onward/_variables/generator_calls.py \
 	python/onward/_variables/harmless.py \
 	python/onward/_variables/layers.py \
 	python/onward/_variables/making.py \

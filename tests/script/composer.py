@@ -232,8 +232,7 @@ def compose(seed):
     if not is_module:
         body = f"def run():\n{textwrap.indent(body, '    ')}\n    return result\nresult = run()"
     source = f"{PREAMBLE}{body}\nmain({{'run': lambda: result}})\n"
-    is_late_expression = names[0] == "flat" and data.result.startswith("(")
-    return source, names, is_late_expression or any(each.may_be_named for each in parts)
+    return source, names, any(each.may_be_named for each in parts)
 
 
 if __name__ == "__main__":

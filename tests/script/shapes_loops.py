@@ -385,6 +385,81 @@ def teacher_from_the_first_phase():
     return model
 
 
+def _pieces(*tables, **options):
+    for table in tables:
+        yield from table.split(**options)
+
+
+def late_expressions():
+    model, optimizer = begin()
+    one, other = (DataLoader(Items(28, 0.1), 4, shuffle=True) for _ in range(2))
+    shared, noise = endless(DataLoader(Items(12), 4, shuffle=True)), None
+    for step in range(STEPS):
+        if step % 7 == 0:
+            pairs = (a + b for a, b in zip(one, other))
+            scaled = (x * step for x in (next(shared) for turn in range(99) if turn % 2))
+            nested = (row + turn for turn in range(4) for row in torch.ones(2, 4))
+            pieces = _pieces(torch.randn(16, 4), torch.randn(16, 4), split_size=4)
+        if step == 5:
+            noise = (torch.randn(4, 4) + sum([x.mean() for x in pair]) for pair in zip(endless(one), shared))
+        x = next(pairs) + next(scaled) / 9 + next(nested) + next(pieces)
+        update(model, optimizer, x + next(noise) if noise else x)
+    return model
+
+
+def expression_for_three_epochs():
+    model, optimizer = begin()
+    loader = DataLoader(Items(72, 0.1), 4, shuffle=True)
+    for epoch in range(6):
+        if epoch % 3 == 0:
+            batches = (x * 2 for x in loader)
+        for x in itertools.islice(batches, 6):
+            update(model, optimizer, x)
+    return model
+
+
+def _shuffled(table):
+    while True:
+        yield from table[torch.randperm(len(table))]
+
+
+def expressions_share_a_generator(is_wanted=None):
+    model, optimizer = begin()
+    shared = _shuffled(torch.randn(5, 4, 4))
+    for _ in range(4):
+        for x in (x * 2 for x in itertools.islice(shared, 9)) if not is_wanted else \
+                (x for x in itertools.islice(shared, 9) if is_wanted(x)):
+            update(model, optimizer, x)
+    return model
+
+
+def zip_of_endless_loaders(kind=Items, **options):
+    model, optimizer = begin()
+    labeled = DataLoader(Items(36), 4, shuffle=True)
+    one, other = (endless(DataLoader(kind(count), 4, True, **options)) for count in (12, 24))
+    for _ in range(4):
+        for x, y, z in zip(labeled, one, other):
+            update(model, optimizer, x + y * z)
+    return model
+
+
+def zip_of_endless_workers():
+    return zip_of_endless_loaders(Augmented, num_workers=1, generator=torch.Generator().manual_seed(2))
+
+
+def filters_share_a_generator():
+    return expressions_share_a_generator(lambda x: x.sum() > -3)
+
+
+def late_expression_of_two_streams():
+    model, optimizer = begin()
+    for step in range(STEPS):
+        if step % 8 == 0:
+            rows = (row for table in iter(lambda: torch.randn(3, 4, 4), None) for row in table)
+        update(model, optimizer, next(rows))
+    return model
+
+
 def produce(ready):
     numbers = numpy.random.default_rng(1)
     while True:

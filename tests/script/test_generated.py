@@ -38,8 +38,6 @@ def test_ends_equal_or_was_warned_of(task, tmp_path, seed):
     story += second.story
     last = made.start(max(made.snapshots), lambda _: False)
     for each in (second, last):
-        if may_be_named and each.unsaved:  # The object is younger than the first copy.
-            return
         assert (each.difference, each.failure, each.warnings) == (None, None, []), story
     assert last.result.get("value") == expected["value"], (story, made.text("work.err"))
     shutil.rmtree(tmp_path)  # Thousands of run directories would fill a small disk.

@@ -11,7 +11,9 @@ SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_fo
     lasting_iterator lasting_workers lasting_workers_reset labels_from_the_model generator_in_field
     large_labels_from_the_epoch_before teacher_from_the_first_phase thread_prefetches thread_for_each_epoch
     thread_serves saves_in_the_background persistent_stream thread_drains_generator executor_prefetches
-    steps_by_map lasting_workers_by_next labels_from_a_changing_model""".split()
+    steps_by_map lasting_workers_by_next labels_from_a_changing_model late_expressions
+    expression_for_three_epochs expressions_share_a_generator zip_of_endless_loaders
+    zip_of_endless_workers""".split()
 
 
 @pytest.mark.parametrize("shape", SHAPES)
@@ -20,7 +22,8 @@ def test_comes_back(task, shape):
 
 
 @pytest.mark.parametrize("shape", ["generator_in_slices", "generator_in_list", "lasting_workers",
-                                   "persistent_augmenting_workers", "thread_prefetches"])
+                                   "persistent_augmenting_workers", "thread_prefetches", "late_expressions",
+                                   "expression_for_three_epochs"])
 def test_comes_back_twice(task, shape):
     made = task(f"shapes_loops.{shape}")
     expected = made.run_plain()
@@ -61,6 +64,8 @@ def test_comprehension_is_learned(task):
 
 @pytest.mark.parametrize("shape, words", [("busy_thread", "the thread heart ("),
                                           ("persistent_stream_broken_off", "processes of a NoisyStream"),
+                                          ("late_expression_of_two_streams", "rows changes"),
+                                          ("filters_share_a_generator", "shared changes"),
                                           ("steps_without_loop", "outside of any loop"),
                                           ("steps_in_a_thread", "of its main thread")])
 def test_is_named(task, shape, words):

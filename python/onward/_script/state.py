@@ -44,6 +44,7 @@ class State:
     def __init__(self, start: Any, iterators: Iterators) -> None:
         self.baseline: Optional[Baseline] = None
         self._start, self._iterators = start, iterators
+        iterators.is_of_baseline = lambda iterator: self.baseline and self.baseline.find(iterator)
 
     def _functions(self, loop: Loop) -> Dict[str, Any]:
         """A module's variables are its globals, which the baseline finds by itself."""

@@ -154,7 +154,7 @@ class Capture(Nodes):
         if entry.mark is None:
             self._name(value, _HIDDEN)
         elif protocol.fingerprint(value, self._baseline.find) != entry.mark:
-            node = self._by_parts(value, self._keep_source)
+            node = self._by_place(value)
             found.update({"parts": node} if node[0] == "new" else {})
 
     def _compare(self, entry: Entry, value: Any, found: Dict[str, Any]) -> None:

@@ -5,9 +5,10 @@ that is not possible, the copy names it.
 """
 import collections
 import functools
+import inspect
 import sys
 import types
-from types import FunctionType, MemberDescriptorType, MethodType, ModuleType
+from types import FunctionType, GeneratorType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, Tuple
 
 import torch
@@ -54,7 +55,7 @@ class Nodes:
         self.uncopyable: Dict[str, Omission] = {}  # by the name of the variable
         self.storages: Dict[int, Any] = {}  # the node of each storage that was seen
         self.is_untimely = False  # A restore would not be exact, and one step later it is.
-        self.replayed: Callable[[], List[Any]] = list  # gives the iterators that a restore advances
+        self.replayed: Callable[[bool], List[Any]] = lambda _: []  # the iterators that a restore advances
         self.lacks_young_model = False  # This light copy leaves out a young model or optimizer.
         self._baseline, self._sight, self._describe_iterator = baseline, baseline.sight, describe_iterator
         self._is_light, self._light_bytes, self._left_out = is_light, 0, left_out
@@ -65,6 +66,7 @@ class Nodes:
         self._objects: List[Any] = []
         self._iterators: List[Any] = []
         self._young_memories: Dict[Tuple[int, int], Any] = {}  # arrays and tensors, by address and size
+        self._sources: Dict[bool, Dict[int, Any]] = {}  # of replayed(), by its argument
         self._gaps = 0  # how often something was named, or was too heavy
         self._by_protocol: Dict[int, type] = {}  # the classes whose fields have led to a gap
         # The present value is reached from this entry, or else from this scope, by the steps of the trail.
@@ -150,13 +152,22 @@ class Nodes:
         """Is for an object without state that counts, which a restore cannot make."""
         return KEEP if self._has_precedent(value) or self._is_made_again() else self._name(value, _LATE)
 
-    @functools.cached_property
-    def _sources(self) -> Dict[int, Any]:
-        return protocol.sources_of(self.replayed())
+    def _is_source(self, value: Any) -> bool:
+        """Whether an iterator comes to its place along with one that takes its items. A later iterator does
+        not take those again that an earlier one has taken from the same generator."""
+        entry = self._baseline.find(value)
+        has_later = not (entry and type(value) is GeneratorType and protocol.had_begun(entry.mark))
+        if has_later not in self._sources:
+            self._sources[has_later] = protocol.sources_of(self.replayed(has_later))
+        return id(value) in self._sources[has_later]
 
-    def _keep_source(self, value: Any) -> Any:
-        """An iterator comes to its place along with one that takes its items."""
-        return KEEP if id(value) in self._sources else self._name(value)
+    def _by_place(self, value: Any) -> Any:
+        """Is for an iterator that no restore advances by itself. A generator that has begun cannot be loaded
+        in place, so it stays with the iterator that takes its items."""
+        if type(value) is GeneratorType and inspect.getgeneratorstate(value) == inspect.GEN_SUSPENDED \
+                and self._is_source(value):
+            return KEEP
+        return self._by_parts(value, lambda _: KEEP if self._is_source(value) else self._name(value))
 
     def _complain(self, value: Any) -> Any:
         complaint = complaint_row(type(value)) if self._is_complete else None
@@ -211,7 +222,8 @@ class Nodes:
             return self._slots(items, before)
         if items is not None and not is_map and is_flat(items):
             return ["flat", list(items), getattr(value, "maxlen", None) if type(value) is not list else None]
-        if self._is_light and len(value) > LONG and not self.has_data:
+        is_of_model = self.has_models and self._anchor and self._anchor.is_heavy  # Its parts have to agree.
+        if self._is_light and len(value) > LONG and not (self.has_data or is_of_model):
             self._gaps += 1
             return KEEP
         if items is None:
@@ -307,7 +319,7 @@ class Nodes:
             return self._keep(value) if torch_private.is_compiled(value) else \
                 self._new(value, self._describe_function)
         if how is Kind.ITERATOR:
-            return self._by_parts(value, self._keep_source)
+            return self._by_place(value)
         if how is not Kind.OBJECT or issubclass(kind, _BY_PARTS) or id(kind) in self._by_protocol:
             return self._by_parts(value)
         return self._complain(value) or self._by_fields(value)

@@ -26,7 +26,7 @@ from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Op
 import torch
 
 from .._torch import torch_private
-from . import fields, names
+from . import fields, generator_calls, names
 from .rows import cached, find_row
 from .rules import SCALARS, Kind, goes_by_protocol, inherits, kind_of
 
@@ -119,18 +119,10 @@ def _split_writer(writer: Any) -> Any:
 
 
 def _split_generator(generator: Any) -> Any:
-    """A generator that has not begun is its call."""
-    if not generator.gi_frame:
-        return make_ended_generator, ()
-    code = generator.gi_code
-    if inspect.getgeneratorstate(generator) != inspect.GEN_CREATED \
-            or code.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS):
+    call = generator_calls.present_call(generator) if generator.gi_frame else make_ended_generator
+    if not call:
         raise TypeError("a running generator cannot be pickled")
-    function = next(each for each in gc.get_referents(generator) if getattr(each, "__code__", None) is code)
-    values = generator.gi_frame.f_locals
-    named = code.co_varnames[code.co_argcount:code.co_argcount + code.co_kwonlyargcount]
-    return functools.partial(function, **{name: values[name] for name in named}), \
-        tuple(values[name] for name in code.co_varnames[:code.co_argcount])
+    return call, ()
 
 
 def _split_method(method: Any) -> Any:
@@ -271,7 +263,7 @@ def _glance(value: Any, depth: int = 0) -> Any:
     """What an object shows without its protocol: its own bytes, and which objects it holds."""
     kind = type(value)
     if kind is GeneratorType:
-        own: Any = value.gi_frame and value.gi_frame.f_lasti
+        own: Any = inspect.getgeneratorstate(value), value.gi_frame and value.gi_frame.f_lasti
     else:
         data = bytearray(ctypes.string_at(id(value), kind.__basicsize__))
         if kind.__weakrefoffset__ > 0:
@@ -298,6 +290,11 @@ def fingerprint(value: Any, is_watched: Callable[[Any], Any]) -> Optional[Any]:
         return _Digest(value, is_watched).sum
     except Exception:  # An object of pybind11 is only a pointer to its state.
         return None if inherits(kind, "pybind11_object") else _glance(value)
+
+
+def had_begun(mark: Any) -> bool:
+    """`mark` is the fingerprint of a generator."""
+    return bool(mark and mark[0][0] != inspect.GEN_CREATED)
 
 
 def sources_of(iterators: Iterable[Any]) -> Dict[int, Any]:

@@ -6,8 +6,6 @@ an iterator. A pull is *nested* if it is a part of another iterator's.
 """
 import builtins
 import functools
-import gc
-import inspect
 import itertools
 import queue
 import sys
@@ -19,11 +17,12 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 from torch.utils.data import DataLoader
 
 from ..._variables.fields import ABSENT
+from ..._variables.generator_calls import first_call
 from ..._variables.restore import Mismatch
 from ..._variables.rules import Kind, kind_of
 from . import generators, loaders
 from .loaders import Loaders, is_loader_iterator
-from .records import TRANSPARENT, Record, find_draws, sources_of
+from .records import TRANSPARENT, Record, feeds_of, find_draws, sources_of
 from .threads import Threads
 
 _SAMPLES: Any = ([], (), range(1), range(1 << 64), {}, {}.values(), {}.items(), set(), "a", "ä", b"")
@@ -33,16 +32,10 @@ _MOST_RECORDS, _PROGRESS_S, _RUN = 256, 5.0, 1024
 _QUEUE_S = 600.0  # for one item of a thread
 
 
-def _call_of(generator: Any) -> Any:
-    """Returns the function and the arguments that have made a generator, if it has not begun."""
-    if type(generator) is not GeneratorType or inspect.getgeneratorstate(generator) != inspect.GEN_CREATED:
-        return None
-    code = generator.gi_code
-    functions = [each for each in gc.get_referents(generator) if getattr(each, "__code__", None) is code]
-    names = code.co_varnames[:code.co_argcount + code.co_kwonlyargcount]
-    if not functions or code.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS) or ".0" in names:
-        return None
-    return functions[0], {name: generator.gi_frame.f_locals[name] for name in names}
+def _call_of(iterator: Any) -> Any:
+    """Returns the function and the options that make a generator again, or None."""
+    call = type(iterator) is GeneratorType and first_call(iterator)
+    return (call, {}) if call else None
 
 
 def _set_epochs(samplers: List[Any], epochs: List[Any]) -> None:
@@ -88,8 +81,10 @@ class Iterators:
         self.loaders = Loaders(self._fetch, self._open, note_batch, note_indices, name_unsaved)
         self.threads = Threads(lambda line, get: self.pull([self._record(line)], get, False), show_life)
         self.pending: List[Callable[[], Any]] = []  # to call once the variables are loaded
+        self.is_of_baseline: Callable[[Any], Any] = lambda _: None
         self._records: Dict[int, Record] = {}
         self._pulling: List[Record] = []  # the records of the running pulls, from the outermost
+        self._fetching: List[Any] = []  # the loaders' iterators that load a batch now
         self._nested: List[Record] = []  # those that the outermost pull has advanced, and that take no notes
         self._tell, self._show_life = tell, show_life
         self._has_opened = False
@@ -112,7 +107,15 @@ class Iterators:
         return record
 
     def _record(self, iterator: Any) -> Record:
-        return self._find(iterator) or self._add(iterator, _call_of(iterator))
+        record = self._find(iterator)
+        if not record:
+            record = self._add(iterator, _call_of(iterator))
+            record.feeds = [self._record(each) for each in feeds_of(iterator)]
+        return record
+
+    def _with_feeds(self, records: List[Record], take: Callable[[], Any]) -> Callable[[], Any]:
+        feeds = [feed for record in records for feed in record.feeds]
+        return (lambda: self.pull(feeds, take, True, is_feed=True)) if feeds else take
 
     def forget_dead(self) -> None:
         self._records = {
@@ -131,7 +134,7 @@ class Iterators:
             record.trains = True
         self._pulling = []
 
-    def pull(self, records: List[Record], take: Callable[[], Any], notes: bool) -> Any:
+    def pull(self, records: List[Record], take: Callable[[], Any], notes: bool, is_feed: bool = False) -> Any:
         outer, own = self._pulling, records[0]
         if own.trains:
             item = take()
@@ -141,7 +144,7 @@ class Iterators:
             records = [record for record in records if record not in outer]
             for record in records:
                 if record.outer != outer[0].number:
-                    record.outlives |= record.outer is not None
+                    record.outlives |= record.outer is not None or any(each.is_expression for each in outer)
                     record.outer, record.count_before_outer = outer[0].number, record.count
             notes = notes and (own.outlives or own.count == 0 and bool(own.loaders)) and own in records
         else:
@@ -149,43 +152,74 @@ class Iterators:
         for record in records:
             if record.samplers:
                 record.note_epochs()
-        watched = [*generators.on_host(), *own.generators] if notes else []
+            record.turn_states = None
+        of_loaders = list(dict.fromkeys(each for record in records for each in record.generators)) if notes \
+            else []
+        watched = [*generators.on_host(), *of_loaders] if notes else []
         before = generators.read(watched)
         self._pulling = outer + records
         try:
-            item = take()
+            item = take() if is_feed else self._with_feeds(records, take)()
         except StopIteration:
-            own.has_ended = True
+            own.has_ended |= not is_feed
             raise
         finally:
             self._pulling = outer if self._pulling else []
         for record in records:
             record.count += 1
         if notes and not own.trains:
-            self._note_draws(records + ([] if outer else self._nested), before, generators.read(watched))
+            self._note_draws(records + ([] if outer else self._nested), of_loaders, before,
+                             generators.read(watched))
         elif outer and records and own.loaders and own not in self._nested:
             self._nested.append(own)
         return item
 
-    def _note_draws(self, records: List[Record], before: List[Any], after: List[Any]) -> None:
+    def _note_draws(self, records: List[Record], of_loaders: List[Any], before: List[Any],
+                    after: List[Any]) -> None:
+        """The states are those of on_host(), and then those of `of_loaders`."""
         changed = generators.keep_changed(before, after)
         for record in records if any(each is not None for each in changed) else ():
-            is_alike = record.generators == records[0].generators
-            record.note(changed if is_alike else changed[:3], self._has_opened or record.count == 1)
+            if record.turn_states:
+                states = generators.keep_changed(record.turn_states,
+                                                 generators.read(record.list_generators()))
+            else:
+                states = [*changed[:3], *map(dict(zip(of_loaders, changed[3:])).get, record.generators)]
+            record.note(states, self._has_opened or record.count == 1)
 
     def _fetch(self, iterator: Any, fetch: Callable[[], Any]) -> Any:
         def fetch_and_count() -> Any:
-            batch, key = fetch(), id(iterator._dataset)
-            for record in self._pulling:
-                record.fetches[key] = record.fetches.get(key, 0) + 1
-                if key not in record.loaders or record.loaders[key]() is not iterator:
-                    record.meet_loader(iterator)
-                record.most_ahead = max(record.most_ahead, record.fetches[key] - record.count - 1)
-                if record.most_ahead > 0 and loaders.stream_of(iterator) is not None:
-                    self.loaders.remember_states(iterator)
+            self._fetching.append(iterator)
+            try:
+                batch = fetch()
+                self._count_fetch(iterator, inner)
+            finally:
+                self._fetching.pop()
             return batch
 
-        return self.pull([self._record(iterator)], fetch_and_count, True)
+        own = self._record(iterator)
+        inner = None if own in self._pulling else own
+        return self.pull([own], fetch_and_count, True)
+
+    def _count_fetch(self, iterator: Any, inner: Optional[Record]) -> None:
+        """One pull of a zip advances its sources in turn, and a restore may advance each of them alone. So a
+        batch counts only for the source that has loaded it, and the next ones begin with the present chance.
+
+        `inner` is the loader's record, unless the loader is such a source itself.
+        """
+        key, waiting = id(iterator._dataset), []
+        for record in self._pulling:
+            if record.is_idle(self._fetching):
+                waiting.append(record)
+                continue
+            waiting = waiting if record is inner else []
+            record.fetches[key] = record.fetches.get(key, 0) + 1
+            if key not in record.loaders or record.loaders[key]() is not iterator:
+                record.meet_loader(iterator)
+            record.most_ahead = max(record.most_ahead, record.fetches[key] - record.count - 1)
+            if record.most_ahead > 0 and loaders.stream_of(iterator) is not None:
+                self.loaders.remember_states(iterator)
+        for record in waiting if not self.loaders.to_skip else ():
+            record.turn_states = generators.read(record.list_generators())
 
     @staticmethod
     def _generators_of(source: Any) -> List[Any]:
@@ -266,21 +300,31 @@ class Iterators:
         return [each for each in self._records.values()
                 if (each.step, each.name) == (step, name) and each.get() is not None]
 
-    def list_replayed(self, loops: List[Any]) -> List[Any]:
-        return [*(each.iterator for each in loops), *self.threads.list_producers_variables(),
-                *(each.get() for each in self._records.values() if self._is_replayed(each, loops))]
+    def list_replayed(self, loops: List[Any], has_later: bool) -> List[Any]:
+        """Unless `has_later`, this leaves out the iterators that have begun after step 1."""
+        return [*(each.iterator for each in loops if has_later or each.steps_before == 0),
+                *self.threads.list_producers_variables(),
+                *(each.get() for each in self._records.values()
+                  if (has_later or each.step == 0) and self._is_replayed(each, loops))]
 
-    @staticmethod
-    def _is_replayed(record: Record, loops: List[Any]) -> bool:
+    def _is_made_by_outer(self, record: Record, loops: List[Any]) -> bool:
+        return any(each and self._is_replayed(each, loops) and not (each.trains or each.has_ended)
+                   for each in (maker() for maker in record.makers))
+
+    def _is_made_on_the_way(self, record: Record, loops: List[Any]) -> bool:
+        """A new start runs the head and the first step of each running loop, and skips the others."""
+        return bool(self.is_of_baseline(record.get())) or self._is_made_by_outer(record, loops) or any(
+            record.step == loop.steps_before or loop.pulls and record in loop.pulls.records for loop in loops)
+
+    def _is_replayed(self, record: Record, loops: List[Any]) -> bool:
         """Outside of a running loop, a wrapper such as zip is copied by its protocol, and an object by its
-        fields."""
+        fields. A generator that a new start will lack, and has no call for, goes by its protocol too."""
         iterator = record.get()
         if any(loop.iterator is iterator for loop in loops if iterator is not None):
             return True
-        if type(iterator) is GeneratorType and record.origin is None and record.outer is None \
-                and not (record.trains or record.has_ended or loops[-1].has_inner_steps) \
-                and record.step > loops[-1].steps_before:
-            return False  # A new start skips the step that has made it, and has no call to make it by.
+        if type(iterator) is GeneratorType and record.origin is None \
+                and not (record.trains or record.has_ended or self._is_made_on_the_way(record, loops)):
+            return False
         return type(iterator) not in TRANSPARENT and kind_of(type(iterator)) in (Kind.ITERATOR, Kind.CALLS)
 
     def describe(self, loops: List[Any], iterator: Any) -> Optional[Dict[str, Any]]:
@@ -288,7 +332,6 @@ class Iterators:
         record = self._find(iterator)
         if not record or not self._is_replayed(record, loops):
             return None
-        makers = [each() for each in record.makers]
         if _is_indexed_loader(iterator) and iterator._num_yielded > record.count:  # by another thread
             record.count, record.outer, record.is_indexed = iterator._num_yielded, 0, False
         return {
@@ -298,8 +341,7 @@ class Iterators:
             "origin": record.origin,
             "ordinal": record.ordinal,
             "is_nested": record.outer is not None,
-            "is_made_by_outer": any(each and self._is_replayed(each, loops)
-                                    and not (each.trains or each.has_ended) for each in makers),
+            "is_made_by_outer": self._is_made_by_outer(record, loops),
             "count_before_outer": record.count_before_outer,
             "is_plain_loader": record.is_plain_loader,
             "opening": record.opening and record.opening[0],
@@ -331,7 +373,7 @@ class Iterators:
             self.pending.append(lambda: origin.load_state_dict(saved["bare_stream"][0]))
             iterator = loaders.resumed(origin)
             self._add(iterator, origin).count = saved["count"]
-        elif type(origin) is tuple and len(origin) == 2 and inspect.isgeneratorfunction(origin[0]):
+        elif type(origin) is tuple and len(origin) == 2 and callable(origin[0]) and type(origin[1]) is dict:
             iterator = origin[0](**origin[1])
         else:
             generators.write(self._generators_of(origin), saved["opening"] or [])
@@ -419,7 +461,7 @@ class Iterators:
         record, tell_s = records[0], time.monotonic() + _PROGRESS_S
         while record.count < goal:
             if record.count in notes:
-                generators.write([*generators.on_host(), *record.generators], notes[record.count][1])
+                generators.write(record.list_generators(), notes[record.count][1])
             _set_epochs(record.samplers, epochs.get(record.count, []))
             end = min(each for each in (goal, record.count + _RUN, *notes, *epochs) if each > record.count)
             if not self._take_run(iterator, records, end - record.count if self.loaders.to_skip else 1):
@@ -432,7 +474,7 @@ class Iterators:
 
     def _take_run(self, iterator: Any, records: List[Record], count: int) -> bool:
         """As so many calls of pull() without notes, in less time. False: the iterator has ended."""
-        loaders, take, self._pulling = self.loaders, _taker(iterator), records
+        loaders, take, self._pulling = self.loaders, self._with_feeds(records, _taker(iterator)), records
         try:
             for _ in range(count):
                 take()

@@ -2,13 +2,15 @@
 import gc
 import itertools
 import weakref
+from types import GeneratorType
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
 import torch
 from torch.utils.data import DataLoader
 
 from ..._variables.fields import own_dictionary
-from . import loaders
+from ..._variables.generator_calls import is_expression, steady_source
+from . import generators, loaders
 from .workers import MOST_AHEAD
 
 TRANSPARENT = (enumerate, zip, map, itertools.islice)  # These take one item of each source for their own.
@@ -23,6 +25,13 @@ def sources_of(iterator: Any) -> List[Any]:
         each for part in gc.get_referents(iterator) for each in (part if type(part) is tuple else (part,))
     ]
     return [source for each in inner if hasattr(type(each), "__next__") for source in sources_of(each)]
+
+
+def feeds_of(iterator: Any) -> List[Any]:
+    """Returns the generators that a generator expression advances by one item for each of its own."""
+    source = steady_source(iterator)
+    return [feed for each in (() if source is None else sources_of(source)) if type(each) is GeneratorType
+            for feed in (each, *feeds_of(each))]
 
 
 def find_draws(source: Any) -> Tuple[List[Any], List[Any]]:
@@ -48,11 +57,14 @@ class Record:
         self.number = next(_numbers)
         self.outer: Optional[int] = None  # the number of the record within whose pull its newest one was
         self.count_before_outer = 0
-        self.outlives = False  # It has served several such records.
+        self.outlives = False  # It has served several such records, or one that a restore may not advance.
+        self.is_expression = is_expression(iterator)
+        self.feeds: List["Record"] = []  # of feeds_of(), whose pulls no call of next() shows
         self.makers: List[Any] = []  # the records whose pull has made it, held weakly
         self.is_plain_loader = False  # DataLoader's own code has made it from `origin`.
         self.opening: Any = None  # the generators' states and the samplers' epochs before it was made
         self.notes: Dict[int, Any] = {}  # the states before each pull that changed them
+        self.turn_states: Any = None  # of list_generators(), when a zip has come to this source
         self.epochs: Dict[int, List[Any]] = {}  # the epochs before each pull that found others
         self.generators: List[Any] = []  # of its loaders
         self.samplers: List[Any] = []  # those of its loaders that have an epoch
@@ -64,6 +76,16 @@ class Record:
 
     def get(self) -> Any:
         return self.weak() if self.weak else self.strong
+
+    def list_generators(self) -> List[Any]:
+        return [*generators.on_host(), *self.generators]
+
+    def is_idle(self, fetching: List[Any]) -> bool:
+        """Whether it is a source of the running pull that has had its turn, or waits for it."""
+        iterator = self.get()
+        if type(iterator) is GeneratorType:
+            return not iterator.gi_running
+        return loaders.is_loader_iterator(iterator) and not any(each is iterator for each in fetching)
 
     def meet_loader(self, iterator: Any) -> None:
         self.loader = self.loaders[id(iterator._dataset)] = weakref.ref(iterator)
