@@ -59,8 +59,9 @@ python_files = \
 	python/onward/_script/data/iterators.py \
 	python/onward/_script/data/loaders.py \
 	python/onward/_script/data/records.py \
+	python/onward/_script/data/teams.py \
 	python/onward/_script/data/threads.py \
-	python/onward/_script/data/workers.py \
+	python/onward/_script/data/worker.py \
 	python/onward/_script/entry.py \
 	python/onward/_script/export.py \
 	python/onward/_script/files/__init__.py \

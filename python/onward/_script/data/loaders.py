@@ -18,7 +18,7 @@ from torch.utils.data import DataLoader, IterableDataset, dataloader
 from ..._ranks.imports import after_import
 from ..._variables.fields import own_dictionary
 from .. import place
-from .workers import MOST_AHEAD, StreamTeam, Team
+from .teams import MOST_AHEAD, StreamTeam, Team
 
 _MOST_REFERENCES = _MOST_SAMPLERS = 8
 _LOADER, _TEAM = "_onward_loader", "_onward_team"

@@ -11,7 +11,7 @@ from torch.utils.data import DataLoader
 from ..._variables.fields import own_dictionary
 from ..._variables.generator_calls import is_expression, steady_source
 from . import generators, loaders
-from .workers import MOST_AHEAD
+from .teams import MOST_AHEAD
 
 TRANSPARENT = (enumerate, zip, map, itertools.islice)  # These take one item of each source for their own.
 _MOST_NOTES = 64
