@@ -262,6 +262,18 @@ def lasting_workers():
     return over_epochs(Lasting(data, 4, sampler=DistributedSampler(data, 1, 0), num_workers=2))
 
 
+def lasting_workers_and_late_optimizer():
+    model, optimizer = begin()
+    sampler = DistributedSampler(Augmented(36), 1, 0)
+    loader = Lasting(sampler.dataset, 4, sampler=sampler, num_workers=1)
+    for epoch in range(4):
+        sampler.set_epoch(epoch)
+        for x in loader:
+            update(model, optimizer, x)
+        optimizer = torch.optim.SGD(model.parameters(), 0.01, 0.9)
+    return model
+
+
 def lasting_workers_by_next():
     """Each epoch's generator ends, and the loader's iterator behind it goes on."""
     loader = Lasting(Augmented(36), 4, num_workers=1)

@@ -60,12 +60,16 @@ class Restorer:
             self._iterators.skip(loop, pulls, loop.goal["turn"])
 
     def load_top(self, copy: Any, head_copy: Any) -> None:
+        def load_young_models() -> None:
+            """The repeated step needs them, and only the full copy has them. Its other variables are from a
+            later step, so no iterator may see those."""
+            if copy["tree"].get("lacks_young_model"):
+                self._state.load_variables(self._state.open(self._place.stack[-1], self._full_copy()), False)
+
         if self._place.end_head:
             self._place.end_head()
-        if copy["tree"].get("lacks_young_model"):  # The repeated step needs it. Only the full copy has it.
-            with self._finding_way():
-                self._state.load_variables(self._state.open(self._place.stack[-1], self._full_copy()), False)
-        self.load_exit(copy)
+        with self._finding_way():
+            self._state.load(self._place.stack[-1], self._unpack(copy), load_young_models)
         if head_copy and head_copy["tree"]["calls"]:
             heads.load(self._place, self._unpack(head_copy),
                        functools.partial(self._load_models, self._place.stack[-1]))

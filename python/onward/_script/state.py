@@ -106,7 +106,7 @@ class State:
         for name, frame in restore.frames.items():
             frames.write(frame, scopes[name])
 
-    def _load_iterators(self, restore: Restore, tree: Dict[str, Any]) -> None:
+    def _load_iterators(self, restore: Restore, tree: Dict[str, Any], prepare: Callable[[], None]) -> None:
         """Iterators that go on are advanced before the load, as that changes variables. Others are made again
         from the loaded variables, which are then loaded once more."""
         iterators, nodes = self._iterators, [] if tree.get("leaves_iterators") else tree["iterators"]
@@ -129,15 +129,17 @@ class State:
         late_nested = [each for each in nested if each in missing or late_outer]
         move([each for each in nested if each not in missing], iterators.approach)
         move([each for each in outer + nested if each not in late_outer + late_nested], iterators.advance)
+        prepare()
         self.load_variables(restore)
         move([each for each in nested if each in missing], iterators.approach)
         move(late_outer + late_nested, iterators.advance)
         if any(found[each] is not ABSENT for each in late_outer + late_nested):
             self.load_variables(restore)
 
-    def load(self, loop: Loop, copy: Copy) -> Restore:
+    def load(self, loop: Loop, copy: Copy, prepare: Callable[[], None] = lambda: None) -> Restore:
+        """`prepare` is called between the iterators that go on and the variables."""
         iterators, restore = self._iterators, self.open(loop, copy)
-        self._load_iterators(restore, copy.tree)
+        self._load_iterators(restore, copy.tree, prepare)
         extra = restore.value(copy.tree["extra"])
         for (_, put), kept in zip(choices.kept_by_calls, extra["kept"]):
             put(kept)
