@@ -274,6 +274,20 @@ def lasting_workers_and_late_optimizer():
     return model
 
 
+def logger_for_a_while():
+    """A new start repeats the step that adds the handler, and skips the one that removes it."""
+    model, optimizer = begin()
+    for epoch in range(4):
+        for turn in range(9):
+            loss, log = update(model, optimizer, torch.randn(4, 4)), f"epoch{epoch}"
+            if epoch and turn == 0:
+                logging.getLogger(log).addHandler(logging.FileHandler("seen.log"))
+            logging.getLogger(log).error("%s", loss)
+            if turn == 1:
+                logging.getLogger(log).handlers.clear()
+    return model, open("seen.log").read()
+
+
 def lasting_workers_by_next():
     """Each epoch's generator ends, and the loader's iterator behind it goes on."""
     loader = Lasting(Augmented(36), 4, num_workers=1)

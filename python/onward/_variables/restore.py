@@ -113,7 +113,9 @@ class Restore(Maker):
                     fields.write(holder, name, each)
         if "process" in tree:
             self._field_values({}, tree["process"], None)  # Making a logger also enters it.
-            settings.forget_log_levels()
+            first = baseline.roots.get(settings.SCOPE)
+            settings.reset_loggers({*tree["process"], *(first and first.fields.keys or ())},
+                                   baseline.late_packages())
         while self._unfinished:
             self._unfinished.pop(0)()
 

@@ -165,6 +165,9 @@ def objects(is_left_out: Container[str] = ()) -> Dict[str, Any]:
         and name.partition(".")[0] not in is_left_out}}
 
 
-def forget_log_levels() -> None:
-    """Each logger remembers which levels are on."""
-    logging.root.setLevel(logging.root.level)
+def reset_loggers(kept: Container[str], is_left_out: Container[str]) -> None:
+    """Takes back the setup of the loggers in objects() whose names are not `kept`."""
+    for name, each in objects(is_left_out).items():
+        if isinstance(each, logging.Logger) and name not in kept:
+            vars(each).update(level=logging.NOTSET, handlers=[], filters=[], disabled=False, propagate=True)
+    logging.root.setLevel(logging.root.level)  # Each logger remembers which levels are on.
