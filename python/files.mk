@@ -168,6 +168,7 @@ python_files = \
 	python/onward/_variables/generator_calls.py \
 	python/onward/_variables/harmless.py \
 	python/onward/_variables/layers.py \
+	python/onward/_variables/libraries.py \
 	python/onward/_variables/making.py \
 	python/onward/_variables/memory.py \
 	python/onward/_variables/names.py \

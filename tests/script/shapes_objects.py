@@ -425,6 +425,25 @@ def installed_project():
     return my_project.seen
 
 
+def globals_of_a_library():
+    import drawing_library
+    model, optimizer = begin()
+    for _ in range(STEPS):
+        train(model, optimizer, drawing_library.draw())
+    return model
+
+
+def counters_of_a_library():
+    import drawing_library
+    if os.environ.get("IGNORE"):
+        import onward
+        onward.ignore(drawing_library)
+    model, optimizer = begin()
+    for _ in range(STEPS):
+        train(model, optimizer, drawing_library.count())
+    return model
+
+
 def edited_constant():
     model, optimizer = begin()
     weight, limits = \

@@ -49,6 +49,35 @@ def test_globals_of_an_installed_project(task, tmp_path, monkeypatch):
     comes_back(task, "installed_project")
 
 
+@pytest.fixture
+def drawing_library(tmp_path, monkeypatch):
+    (tmp_path / "site-packages").mkdir()
+    (tmp_path / "site-packages" / "drawing_library.py").write_text("""
+import random, types, numpy, torch
+_own, _shared = random.Random(1), types.SimpleNamespace(by_name={"noise": numpy.random.default_rng(2)})
+_mean, _cache, _calls, _totals = torch.zeros(()), {}, 0, {"seen": 0.0}
+def draw():
+    _mean.lerp_(torch.tensor(_own.random() + _shared.by_name["noise"].random()), 0.5)
+    return _cache.setdefault(_mean.item(), _mean.item())
+def count():
+    global _calls
+    _calls, _totals["seen"] = _calls + 1, _totals["seen"] + 4
+    return _calls
+""")
+    monkeypatch.syspath_prepend(tmp_path / "site-packages")
+
+
+def test_generators_and_tensors_of_a_library_come_back(task, drawing_library):
+    comes_back(task, "globals_of_a_library")
+
+
+def test_numbers_of_a_library_are_named(task, drawing_library):
+    made, _, first = begun(task, "shapes_objects.counters_of_a_library")
+    assert [each.partition(" changes in the globals")[0] for each in first.warnings] == [
+        "drawing_library._calls", "drawing_library._totals.seen"]
+    assert made.start(IGNORE="1").warnings == []
+
+
 def test_edit_of_a_small_constant_counts(task):
     made, _, _ = begun(task, "shapes_objects.edited_constant")
     assert made.start(7, WEIGHT="2").result["value"] == ["2.0", ["'2'", "'2'"]]

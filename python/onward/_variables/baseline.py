@@ -16,7 +16,7 @@ from typing import Any, Container, Deque, Dict, List, Optional, Set, Tuple
 
 import torch
 
-from . import arrays, memory, names, ownership, protocol, settings
+from . import arrays, libraries, memory, names, ownership, protocol, settings
 from .fields import ABSENT, is_flat, is_name, items_of, keys_of
 from .ownership import own_modules
 from .rules import SCALARS, Kind, goes_by_protocol, kind_of
@@ -150,6 +150,10 @@ class Baseline:
         if has_process:
             self._add_scope(settings.SCOPE, settings.objects())
         self._walk()
+        self.libraries = libraries.Libraries(self.find, sight.ignored) if has_process else None
+        if self.libraries and self.libraries.found:
+            self._add_scope(libraries.SCOPE, self.libraries.found)
+            self._walk()
 
     def has_class(self, kind: type) -> bool:
         """Whether another process has the class at its baseline. A baseline of a few objects assumes so."""

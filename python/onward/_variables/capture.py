@@ -15,6 +15,7 @@ from .ownership import own_modules
 from .rules import Kind
 
 _HIDDEN = "may change, and onward can neither see into a {kind} nor copy it"
+_OF_LIBRARY = "changes in the globals of a library, where onward does not put a {kind} back"
 
 
 class Capture(Nodes):
@@ -78,6 +79,10 @@ class Capture(Nodes):
         self._anchor, self._scope = None, ""
         found = {"settings": self.node(settings.changes(baseline.settings)), "modules": {},
                  "process": self._variables(settings.SCOPE, settings.objects(baseline.late_packages()))}
+        self._anchor, self._scope = None, ""
+        for name, first in baseline.libraries.list_changed() if baseline.libraries and not self._is_light \
+                else ():
+            self._name(first, _OF_LIBRARY, name)
         for name, module in own_modules().items() if not self._is_light else ():
             if not baseline.find(module) and module.__name__ == name \
                     and id(module) not in self._sight.ignored:

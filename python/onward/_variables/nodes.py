@@ -116,12 +116,12 @@ class Nodes:
         return variable, path or "", origins.stores(path, code.co_firstlineno if code else 0).get(
             variable, []) if path else []
 
-    def _name(self, value: Any, why: str = CHANGES) -> Any:
+    def _name(self, value: Any, why: str = CHANGES, name: str = "") -> Any:
         self._gaps += 1
         if self._is_light:
             return KEEP
         field = self._trail[0][1] if self._trail and self._trail[0][0] == FIELD else ""
-        name = ".".join(part for part in (self._anchor.name() if self._anchor else "", field) if part)
+        name = name or ".".join(part for part in (self._anchor.name() if self._anchor else "", field) if part)
         kind = name_class(value if is_a(value, type) else type(value)).replace(":", ".")
         variable, path, stores = self._stores() if self._is_complete else ("", "", [])
         lines = sorted({each.line for each in stores})[-3:]

@@ -108,7 +108,7 @@ VALUES: Dict[Any, Value] = {
     float: Value(float.__float__, float.__new__),
 }
 
-DATA_CALLS: Dict[Any, Calls] = {
+GENERATORS: Dict[Any, Calls] = {
     torch.Generator: Calls(lambda each: (str(each.device), each.get_state()),
                            lambda each, state: each.set_state(state[1]), lambda kind, state: kind(state[0])),
     random.Random: Calls(lambda each: each.getstate(), lambda each, state: each.setstate(state),
@@ -120,6 +120,9 @@ DATA_CALLS: Dict[Any, Calls] = {
                              _make_generator),
     "numpy.BitGenerator": Calls(lambda each: each.state, lambda each, state: setattr(each, "state", state),
                                 lambda kind, _: kind()),
+}
+DATA_CALLS: Dict[Any, Calls] = {
+    **GENERATORS,
     "tqdm.tqdm": Calls(_get_bar, _put_bar, _make_bar),
     bytearray: Calls(bytes, _put_slice, lambda kind, _: bytearray()),
     array.array: Calls(lambda each: (each.typecode, each.tobytes()), _put_slice,
