@@ -137,6 +137,9 @@ def main(words: List[str], run_as_it_is: Callable[[], None] = lambda: None) -> N
     vars(builtins)["__onward_on__"] = bool
     # A preloaded library may hold on to the main module, so the script's own exists before any import.
     sys.modules["__main__"] = types.ModuleType("__main__")
+    # multiprocessing has given that second name to onward's main module. Spawned processes pickle by it, and
+    # Python finalizes the module of that name before `os`.
+    sys.modules["__mp_main__"] = sys.modules["__main__"]
     rewriting.install()
     if process:
         _run_in_job_step(process)
