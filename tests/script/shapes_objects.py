@@ -444,6 +444,14 @@ def counters_of_a_library():
     return model
 
 
+def list_with_a_finalizer():
+    model, optimizer = begin()
+    held = [type("Last", (), {"__del__": lambda _: print("finalized")})()]
+    for _ in range(STEPS):
+        train(model, optimizer)
+    return len(held)
+
+
 def edited_constant():
     model, optimizer = begin()
     weight, limits = \

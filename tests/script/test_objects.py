@@ -1,9 +1,11 @@
 """Objects that a training makes or changes on its way come back, or the copy names them."""
+import gc
 import json
 import re
 
 import pytest
 
+from onward._script import entry
 from test_shapes import begun, needs
 
 SHAPES = {"closures": "torch", "classes": "torch", "hooks": "torch", "late_training": "torch",
@@ -76,6 +78,14 @@ def test_numbers_of_a_library_are_named(task, drawing_library):
     assert [each.partition(" changes in the globals")[0] for each in first.warnings] == [
         "drawing_library._calls", "drawing_library._totals.seen"]
     assert made.start(IGNORE="1").warnings == []
+
+
+def test_baseline_ends_with_the_script(task, monkeypatch):
+    run_rank = entry._run_rank
+    monkeypatch.setattr(entry, "_run_rank", lambda *words: (run_rank(*words), gc.collect()))  # as Python ends
+    made = task("shapes_objects.list_with_a_finalizer")
+    made.start(saves=lambda step: step == 7)
+    assert made.text("work.out") == "finalized\n"
 
 
 def test_edit_of_a_small_constant_counts(task):

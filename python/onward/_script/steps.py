@@ -131,6 +131,7 @@ class Steps:
     def end(self, is_well: bool) -> None:
         """A last step that has left its loop by `break` has come to no top, and counts here."""
         self._saver.finish()
+        self._state.baseline = None  # Python would never finalize the objects in the lists that it holds.
         if not is_well:
             return
         step = self._iterators.step + (self._iterators.step > 0 and self._place.has_uncounted_update())
