@@ -452,6 +452,14 @@ def list_with_a_finalizer():
     return len(held)
 
 
+def expression_behind_a_method():
+    model, optimizer = begin()
+    draw = (index / 9 for index in itertools.count()).__next__
+    for _ in range(STEPS):
+        train(model, optimizer, draw())
+    return model
+
+
 def edited_constant():
     model, optimizer = begin()
     weight, limits = \
@@ -468,7 +476,7 @@ def uncopyable():
     envs[0].start()
     server = subprocess.Popen(["sleep", "60"])
     board, unused = numpy.frombuffer(mmap.mmap(-1, 1 << 27)), mmap.mmap(-1, 8)
-    draw, parser = (index for index in itertools.count()).__next__, None
+    draw, parser = (index for _ in range(2) for index in itertools.count()).__next__, None
     for step in range(6):
         train(model, optimizer)
         board[0] += draw()

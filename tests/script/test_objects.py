@@ -11,7 +11,8 @@ from test_shapes import begun, needs
 SHAPES = {"closures": "torch", "classes": "torch", "hooks": "torch", "late_training": "torch",
           "late_wrapper": "torch", "arrays": "torch", "tables": "pandas", "arrow_tables": "datasets",
           "concurrency": "torch", "loggers": "torch", "settings": "torch", "odd_objects": "torch",
-          "late_models_in_epochs": "torch", "inner_iterators": "torch"}
+          "late_models_in_epochs": "torch", "inner_iterators": "torch",
+          "expression_behind_a_method": "torch"}
 
 
 def comes_back(task, shape):
