@@ -124,6 +124,17 @@ static int take_report(struct controller *state, const struct controller_event *
     return 0;
 }
 
+static int take_tick(struct controller *state, const struct controller_event *event,
+                     struct controller_actions *actions)
+{
+    (void)actions;
+    if (event->took_us > 0)
+        checkpoint_excuse_pause(&state->plain, event->took_us);
+    if (event->end_us > 0)
+        state->plain.end.deadline_us = event->end_us;
+    return 0;
+}
+
 typedef int handler(struct controller *, const struct controller_event *,
                     struct controller_actions *);
 
@@ -144,7 +155,7 @@ static handler *const handlers[] = {
     [EVENT_SIZE_REFUSED] = change_size_refused,
     [EVENT_FINAL_WORK_DONE] = end_final_work,
     [EVENT_REQUEST] = request_take,
-    [EVENT_TICK] = NULL, /* a tick only advances the time */
+    [EVENT_TICK] = take_tick,
 };
 
 static bool held_is_valid(const struct held_copy *copy)
@@ -201,7 +212,7 @@ int controller_step(struct controller *state, const struct controller_event *eve
     if (event->now_us > before_us)
         plain->now_us = event->now_us;
     handler *take = handlers[event->type];
-    if (take != NULL && take(state, event, actions) != 0) {
+    if (take(state, event, actions) != 0) {
         plain->now_us = before_us;
         actions->count = 0;
         return -1;

@@ -141,7 +141,9 @@ enum event_type {
     EVENT_SIZE_REFUSED,         /* count: the program has no layout for this many workers */
     EVENT_FINAL_WORK_DONE,      /* member: it called onward_next after ONWARD_FINISH */
     EVENT_REQUEST,              /* request, count, member or host */
-    EVENT_TICK                  /* time passes; deadlines are looked at on every event */
+    /* Time passes; any event looks at the deadlines. Unless they are 0, end_us is a new end of the
+     * job, and took_us a time in which the task stood still. */
+    EVENT_TICK
 };
 
 enum request_type {

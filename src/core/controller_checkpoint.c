@@ -143,6 +143,18 @@ static void measure_step(struct checkpoint_planner *planner, int64_t step, int64
     planner->sample_us = now_us;
 }
 
+static int64_t put_off(int64_t since_us, int64_t pause_us, int64_t now_us)
+{
+    return pause_us < now_us - since_us ? since_us + pause_us : now_us;
+}
+
+void checkpoint_excuse_pause(struct controller_plain *plain, int64_t pause_us)
+{
+    struct checkpoint_planner *planner = &plain->checkpoint;
+    planner->sample_us = put_off(planner->sample_us, pause_us, plain->now_us);
+    planner->front_us = put_off(planner->front_us, pause_us, plain->now_us);
+}
+
 void checkpoint_step_complete(struct controller *state, int64_t step)
 {
     struct controller_plain *plain = &state->plain;

@@ -45,6 +45,7 @@ struct control {
     /* The newest warning from a worker. The workers of a host may all send the same one. */
     char worker_warning[WARNING_BYTES];
     struct control_timers timers;
+    int64_t fed_us;             /* when the core got its last event */
     struct {                    /* the hosts */
         json_t *host_index;     /* made by control_index_hosts() */
         bool hosts_changed;     /* the hosts differ from the launcher's list */

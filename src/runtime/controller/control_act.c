@@ -161,6 +161,7 @@ static void act(struct onward *ow, const struct controller_action *action)
 void control_feed(struct onward *ow, struct controller_event event)
 {
     struct controller_actions actions;
+    control_excuse_pause(ow, clock_ns() / 1000);
     event.now_us = clock_ns() / 1000;
     if (controller_step(ow->control->core, &event, &actions) != 0)
         return;

@@ -206,6 +206,10 @@ static void answer(struct onward *ow, struct run_request *request)
 {
     struct control *control = ow->control;
     char reason[160], cause[CAUSE_BYTES];
+    if (!strcmp(request->request, "end-time")) {
+        control_move_end(ow, request->end_time_s);
+        return;
+    }
     if (answer_hosts(ow, request) || answer_drained_host(ow, request))
         return;
     const char *host = control_seat_host(ow, request->host);

@@ -17,6 +17,10 @@ struct control_status {
 
 /* Initializes the status when this member becomes the controller. */
 void control_begin_status(struct onward *ow);
+/* Gives the job another end, in seconds since 1970. */
+void control_move_end(struct onward *ow, double end_time_s);
+/* Call this before each event. It puts off a stop whose time has come while this process stood. */
+void control_excuse_pause(struct onward *ow, int64_t now_us);
 void control_fill_start(const struct onward *ow, struct controller_event *start);
 
 /* Stores the program's metrics from the message for the next status. */

@@ -18,8 +18,8 @@
 
 enum { MAX_COUNT = 1 << 20 }; /* the most workers that a request may ask for */
 
-static const char *const request_names[] = {"checkpoint", "stop",  "restart",  "scale", "drain",
-                                            "undrain",    "hosts", "handover", NULL};
+static const char *const request_names[] = {"end-time", "checkpoint", "stop",  "restart",  "scale",
+                                            "drain",    "undrain",    "hosts", "handover", NULL};
 
 static void name_request(struct run_request *request)
 {
@@ -49,10 +49,13 @@ json_t *rundir_encode_request(const struct rundir *rundir, struct run_request *r
 {
     name_request(request);
     name_asker(request);
-    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:s, s:s, s:s}", "task", rundir->task, "name",
-                     request->name, "request", request->request, "count",
-                     (json_int_t)request->count, "member", (json_int_t)request->member, "host",
-                     request->host, "hosts", request->hosts, "by", request->by);
+    json_t *root = json_pack("{s:s, s:s, s:s, s:I, s:I, s:s, s:s, s:s}", "task", rundir->task,
+                             "name", request->name, "request", request->request, "count",
+                             (json_int_t)request->count, "member", (json_int_t)request->member,
+                             "host", request->host, "hosts", request->hosts, "by", request->by);
+    if (request->end_time_s > 0)
+        json_object_set_new(root, "end_time_s", json_real(request->end_time_s));
+    return root;
 }
 
 int rundir_put_request(struct rundir *rundir, struct run_request *request, struct error *error)
@@ -138,6 +141,7 @@ static const char *decode_request(json_t *root, const char *task, struct run_req
     snprintf(request->host, sizeof request->host, "%s", host);
     snprintf(request->by, sizeof request->by, "%s", by);
     request->count = count;
+    request->end_time_s = json_number_value(json_object_get(root, "end_time_s"));
     request->member = member;
     return NULL;
 }

@@ -11,10 +11,11 @@
 #define RUNDIR_BY_VERIFICATION "the verification of steps"
 
 struct run_request {
-    char name[64];    /* file name without .json; given by rundir_put_request */
-    char request[24]; /* checkpoint stop restart scale drain undrain hosts */
-    int64_t count;    /* the number of workers; for "hosts", 0 adds one per new slot */
-    int64_t member;   /* 0: none */
+    char name[64];     /* file name without .json; given by rundir_put_request */
+    char request[24];  /* checkpoint stop restart scale drain undrain hosts */
+    int64_t count;     /* the number of workers; for "hosts", 0 adds one per new slot */
+    int64_t member;    /* 0: none */
+    double end_time_s; /* of "end-time", by which the launcher passes on a changed time limit */
     char host[RUNDIR_HOST_BYTES];
     char hosts[RUNDIR_HOSTS_BYTES];  /* NAME:SLOTS,... to use from now on; 0 slots drops a host */
     char by[RUNDIR_HOST_BYTES + 32]; /* user@host, or the source of an automatic request */
