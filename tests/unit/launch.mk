@@ -14,6 +14,7 @@ unit_tests += \
 	tests/unit/launch/hosts/test_network \
 	tests/unit/launch/detect/test_listen \
 	tests/unit/cli/verbs/test_options \
+	tests/unit/launch/batch/test_line_match \
 	tests/unit/launch/lsf/test_lsf \
 	tests/unit/launch/pbs/test_pbs \
 	tests/unit/launch/task/test_notify \
@@ -73,6 +74,8 @@ tests_unit_launch_pbs_test_pbs_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags
 tests_unit_launch_pbs_test_pbs_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_supervise_test_plain_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_launch_supervise_test_plain_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_launch_batch_test_line_match_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_launch_batch_test_line_match_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_slurm_test_slurm_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_launch_slurm_test_slurm_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_slurm_test_slurm_ask_SOURCES = tests/unit/launch/slurm/test_slurm_ask.c tests/unit/launch/slurm/slurm_fixture.h
@@ -96,7 +99,7 @@ tests_unit_cli_view_test_text_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_detect_test_unheard_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_launch_detect_test_unheard_LDADD = libcli.la $(store_test_ldadd)
 script_tests += tests/unit/host/keeper/keeper.sh tests/unit/cli/verbs/complete.sh tests/unit/cli/verbs/help.sh tests/unit/cli/verbs/tidy.sh tests/unit/launch/lsf/lsf.sh tests/unit/launch/pbs/pbs.sh \
-	tests/unit/launch/slurm/supervise_slurm.sh tests/unit/launch/supervise/supervise.sh \
+	tests/unit/launch/batch/job_lines.sh tests/unit/launch/slurm/supervise_slurm.sh tests/unit/launch/supervise/supervise.sh \
 	tests/unit/launch/supervise/supervise_hosts.sh tests/unit/launch/supervise/supervise_owner.sh \
 	tests/unit/launch/supervise/supervise_waits.sh
 tests_unit_launch_task_test_notify_SOURCES = tests/unit/launch/task/test_notify.c src/launch/task/notify.c

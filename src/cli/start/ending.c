@@ -14,6 +14,7 @@
 #include "cli/base/json_output.h"
 #include "cli/start/follower.h"
 #include "cli/start/growing_job.h"
+#include "cli/start/next_job.h"
 #include "cli/view/progress.h"
 #include "launch/batch/batch.h"
 #include "launch/supervise/rehearsal.h"
@@ -266,13 +267,6 @@ static bool is_worth_a_job(const struct succession *succession,
     return is_worth;
 }
 
-static void requeue(const struct batch_system *batch, const struct supervise_result *result)
-{
-    batch->requeue();
-    if (*result->unhealthy_hosts && batch->avoid_hosts)
-        batch->avoid_hosts(result->unhealthy_hosts);
-}
-
 int ending_leave_job(const struct launch_options *options, const struct succession *succession,
                      const struct rundir *rundir, const struct supervise_result *result,
                      int exit_code)
@@ -288,9 +282,11 @@ int ending_leave_job(const struct launch_options *options, const struct successi
         say("SIG%s may mean that job %s is deleted: it does not go back into the queue",
             portable_signal_name(result->signal), batch_job());
     else if (requeues && batch)
-        requeue(batch, result);
+        next_job_ask(rundir, result);
     else if (requeues)
         say("--requeue: this is no job of Slurm, PBS or LSF");
+    else if (result && batch)
+        next_job_forgo(options, rundir, result);
     /* A first launcher that follows ends the job at this news, so the requeue comes before. */
     if (!is_fenced)
         follower_tell_exit(rundir, exit_code);
@@ -311,10 +307,12 @@ int ending_follow(const struct launch_options *options, const struct succession 
     if (succession->won.term > 0)
         return EXIT_RESUMABLE;
     say("another host has taken the task over; this process follows it to its end");
-    return follower_run(rundir,
-                        (struct follower_settings){
-                            .shown_incarnations = result->incarnation,
-                            .is_quiet = options->quiet,
-                            .is_silent = json_object_get(succession->charter, "output") != NULL,
-                            .has_led = true});
+    int exit_code = follower_run(
+        rundir, (struct follower_settings){
+                    .shown_incarnations = result->incarnation,
+                    .is_quiet = options->quiet,
+                    .is_silent = json_object_get(succession->charter, "output") != NULL,
+                    .has_led = true});
+    next_job_follow(options, exit_code);
+    return exit_code;
 }

@@ -91,7 +91,9 @@ static void collect(struct same_inputs *same, const struct launch_options *optio
     inputs_destroy(same->inputs);
     same->inputs = inputs_create(record->program, record->config);
     add_command(same->inputs, record);
-    if (is_kind(record, "run") || is_kind(record, "plain"))
+    if (same->has_same_words)
+        inputs_trust_words(same->inputs);
+    else if (is_kind(record, "run") || is_kind(record, "plain"))
         add_variables(same->inputs, &record->mpirun);
     if (options->inputs.commands)
         inputs_add_mentioned(same->inputs, options->inputs.commands);
@@ -116,6 +118,22 @@ void same_inputs_recall(struct same_inputs *same, const struct launch_options *o
     if (inputs_judge(same->inputs, rundir, false, &verdict, NULL) == ONWARD_OK &&
         verdict.is_changed)
         say("warning: task %s goes on with other inputs: %s", record->task, verdict.changes);
+}
+
+/* The verb may not have told a plain program from another one yet. */
+void same_inputs_judge_line(const struct launch_options *options, const struct task_record *record,
+                            const struct rundir *rundir, struct inputs_verdict *verdict)
+{
+    struct same_inputs same = {.has_same_words = true};
+    struct task_record stored, line = *record;
+    *verdict = (struct inputs_verdict){.is_changed = false}; /* The start reports any error. */
+    if (rundir_read_task(rundir, &stored, NULL) != ONWARD_OK)
+        return;
+    line.program = stored.program;
+    collect(&same, options, &line, false);
+    inputs_judge(same.inputs, rundir, true, verdict, NULL);
+    same_inputs_close(&same);
+    task_record_clear(&stored);
 }
 
 /* A farm compares its commands itself, when it puts them into the run directory. */
@@ -189,8 +207,8 @@ int same_inputs_admit(struct same_inputs *same, const struct rundir *rundir,
     task_record_clear(&there);
     rundir_read_completion(rundir, &completion, &is_complete, NULL);
     is_complete = is_complete && completion.step >= record->step_count;
-    code = inputs_admit(same->inputs, rundir, same->rule, is_complete, "--if-changed ", &verdict,
-                        error);
+    code = inputs_admit(same->inputs, rundir, same->rule, is_complete && !same->is_passed_over,
+                        "--if-changed ", &verdict, error);
     if (code != ONWARD_OK || !is_complete)
         return code;
     bool lacks_output = (verdict.lacks_output && !again) || lacks_result(rundir, record);

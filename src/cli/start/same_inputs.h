@@ -11,6 +11,7 @@ struct same_inputs {
     struct inputs *inputs;
     struct first_versions *versions;
     enum inputs_rule rule;
+    bool has_same_words, is_passed_over; /* as in job_line.h; the caller may set them */
     bool runs_again; /* the task is complete, but has to write its outputs again */
     const struct rundir *rundir;
     struct launch_hooks hooks; /* the verb's own */
@@ -30,6 +31,10 @@ void same_inputs_recall(struct same_inputs *same, const struct launch_options *o
  * has none. */
 int same_inputs_admit(struct same_inputs *same, const struct rundir *rundir,
                       struct task_record *record, bool again, struct error *error);
+
+/* Compares the files of a line with those of a task whose words it matches. Edits do not count. */
+void same_inputs_judge_line(const struct launch_options *options, const struct task_record *record,
+                            const struct rundir *rundir, struct inputs_verdict *verdict);
 
 /* Returns whether the stored task has these inputs, and says nothing. */
 bool same_inputs_hold(struct same_inputs *same, const struct rundir *rundir);

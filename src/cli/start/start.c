@@ -13,6 +13,7 @@
 #include "cli/start/ending.h"
 #include "cli/start/gang_hosts.h"
 #include "cli/start/growing_job.h"
+#include "cli/start/next_job.h"
 #include "cli/start/same_inputs.h"
 #include "cli/start/script_start.h"
 #include "cli/start/settings.h"
@@ -223,8 +224,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     struct plain_settings plain = {.restart_command = or_empty(record->plain.restart_command),
                                    .restart_file = or_empty(record->plain.restart_file),
                                    .done_file = or_empty(record->plain.done_file),
-                                   .final_statuses = or_empty(record->plain.final_statuses),
-                                   .end_time_s = settings.end_time_s};
+                                   .final_statuses = or_empty(record->plain.final_statuses)};
     if (allotment->command.is_plain)
         settings.plain = &plain;
     int code = supervise(&settings, &result, error);
@@ -265,6 +265,8 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     if (options->detaches &&
         detach_launcher(rundir, record->task, &watching.hooks, &error) != ONWARD_OK)
         return say_error(&error);
+    if (!is_successor)
+        next_job_warn(record);
     successor_write_charter(&paths->succession, options, record, base, *paths->relay != '\0');
     rundir_name_start(rundir, 1);
     rundir_name_term(rundir, paths->succession.won.term);
@@ -420,13 +422,11 @@ static int start_own(const struct launch_options *options, struct task_record *r
     return exit_code;
 }
 
-/* In a batch job, the task's hosts and end time default to those of the job. */
-static int take_allocation(struct launch_options *options, struct task_record *record,
+/* In a batch job, the task's hosts default to those of the job. */
+static int take_allocation(const struct launch_options *options, struct task_record *record,
                            struct start_paths *paths, struct error *error)
 {
     const struct batch_system *batch = batch_now();
-    if (batch && options->supervise.end_time_s <= 0 && options->supervise.job.nodes.most == 0)
-        options->supervise.end_time_s = batch->end_time_s();
     if (*record->hosts || !batch)
         return ONWARD_OK;
     bool needs_agent = !options->hosts.agent && !strcmp(record->agent, "ssh");
@@ -461,7 +461,7 @@ static int choose_mpirun(const struct launch_options *options, const struct task
 }
 
 /* Determines the task's hosts and its number of workers. */
-static int find_place(struct launch_options *options, struct task_record *record,
+static int find_place(const struct launch_options *options, struct task_record *record,
                       struct start_paths *paths, struct error *error)
 {
     paths->recorded_workers = record->workers;
@@ -514,7 +514,6 @@ int start_task(const struct launch_options *options, struct task_record *record,
 {
     struct start_paths paths = {.again = again};
     struct launch_options here = *options; /* Copies keep the caller's structs unchanged. */
-    struct task_record placed = *record;
     struct error error;
     if (options->detaches && !strcmp(record->program, "farm")) {
         say("--detach: a farm prints the output of its commands: expected nohup in its place");
@@ -525,10 +524,14 @@ int start_task(const struct launch_options *options, struct task_record *record,
         !growing_job_leads(options, record, &exit_code))
         return exit_code;
     launch_options_fill(&here);
-    here.requeue |= options->requeues_by_default && !options->no_requeue && batch_now();
+    const struct job_line *line = job_line_find(options, record, again);
+    struct task_record placed = *record;
+    paths.same.has_same_words = line->has_same_words;
+    paths.same.is_passed_over = line->is_passed_over;
     if (script_start_has_job_step(record) && !getenv(SUCCESSOR_VARIABLE) &&
         step_environment_keep(&error) != ONWARD_OK)
         return say_error(&error);
+    next_job_prepare(&here, &placed, line);
     successor_begin(&paths.succession);
     python_prepare(record->arguments, record->argument_count);
     bool found = find_place(&here, &placed, &paths, &error) == ONWARD_OK;
@@ -538,5 +541,6 @@ int start_task(const struct launch_options *options, struct task_record *record,
     free(paths.hosts);
     free(paths.gang_hosts);
     free(paths.agent);
+    next_job_leave();
     return exit_code;
 }

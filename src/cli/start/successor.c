@@ -84,7 +84,10 @@ void successor_write_charter(struct succession *succession, const struct launch_
     }
     add(list, "--dir");
     add(list, base);
-    struct task_words words = launch_options_list(options, record, SPAN_START);
+    struct launch_options kept = *options;
+    if (kept.supervise.job.follows_limit) /* A successor asks the batch system itself. */
+        kept.supervise.end_time_s = 0;
+    struct task_words words = launch_options_list(&kept, record, SPAN_START);
     for (uint32_t i = 0; i < words.count; i++)
         add(list, words.words[i]);
     task_words_clear(&words);

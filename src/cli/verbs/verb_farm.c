@@ -7,6 +7,7 @@
 #include "base/say.h"
 #include "cli/farm/farm_conclude.h"
 #include "cli/farm/farm_options.h"
+#include "cli/start/job_line.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
 
@@ -34,6 +35,7 @@ static int start_farm(struct farm_options *options)
     record.step_count = record.subtask_count = commands_added(options->commands);
     options->launch.hooks.prepare = publish;
     options->launch.hooks.prepare_context = options;
+    job_line_find(&options->launch, &record, false);
     return farm_start(&options->launch, &record, false);
 }
 

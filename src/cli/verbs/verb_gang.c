@@ -20,7 +20,6 @@
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
-#include "launch/batch/batch.h"
 #include "launch/programs/find.h"
 #include "store/io/file.h"
 
@@ -221,20 +220,6 @@ static bool take_torchrun(struct gang_options *options)
     return true;
 }
 
-/* A job script may have several lines of torchrun with one script, and srun may start several
- * copies of a line. Each needs a task of its own, whose name a requeued job finds again. */
-static void name_in_job(struct task_record *record)
-{
-    static char task[RUNDIR_TASK_BYTES];
-    const char *copy = getenv("SLURM_PROCID");
-    uint32_t sum = copy ? (uint32_t)atol(copy) : 0;
-    for (uint32_t i = 0; i < record->argument_count; i++)
-        for (size_t k = 0; k == 0 || record->arguments[i][k - 1]; k++)
-            sum = (sum ^ (unsigned char)record->arguments[i][k]) * 16777619u;
-    snprintf(task, sizeof task, "%.*s-%08x", RUNDIR_TASK_BYTES - 10, record->task, sum);
-    record->task = task;
-}
-
 /* Lists the options and the command for the members. The caller frees record->arguments. */
 static void list_arguments(const struct gang_options *options, char *const *python,
                            uint32_t python_count, char *const *command, struct task_record *record)
@@ -260,8 +245,6 @@ static int start_gang(struct gang_options *options, bool is_torchrun, char **com
     uint32_t count =
         is_torchrun ? torchrun_python_words(&options->torchrun, command[0], python) : 0;
     list_arguments(options, python, count, command, &record);
-    if (is_torchrun && !options->launch.task && batch_now())
-        name_in_job(&record);
     int exit_code = start_task(&options->launch, &record, false);
     exit_code = gang_conclude(&options->launch, &record, exit_code);
     free(record.arguments);
@@ -287,8 +270,6 @@ static int start_script(struct gang_options *options, char **command)
     record.min_workers *= options->per_node;
     record.lost_hosts.wait_s = launch->hosts.wait_s < 0 ? default_wait_s : launch->hosts.wait_s;
     launch->workers = launch->min_workers = launch->max_workers = 0;
-    if (!launch->task && batch_now())
-        name_in_job(&record);
     int exit_code = start_task(launch, &record, false);
     free(record.arguments);
     return exit_code;

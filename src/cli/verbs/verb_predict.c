@@ -13,6 +13,7 @@
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/options/launch_options.h"
+#include "cli/start/job_line.h"
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
@@ -204,6 +205,10 @@ static int predict_together(struct predict_input *input)
     char base[PATH_MAX], run[PATH_MAX], rows[PATH_MAX], output[PATH_MAX];
     struct error error;
     struct task_record record = new_task(&input->launch, "run", "predict");
+    /* The whole command names the task's files, and so needs the task first. */
+    record.arguments = make_command(input, "--members", "", "", &record.argument_count);
+    job_line_find(&input->launch, &record, false);
+    free(record.arguments);
     int code = rundir_base(input->launch.directory, base, sizeof base, &error);
     if (code == ONWARD_OK)
         code = file_join(run, sizeof run, base, record.task, &error);

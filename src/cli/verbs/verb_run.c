@@ -15,6 +15,7 @@
 #include "cli/base/options.h"
 #include "cli/options/launch_options.h"
 #include "cli/options/mpirun_arguments.h"
+#include "cli/start/job_line.h"
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
@@ -332,6 +333,21 @@ static void record_variable(struct mpirun_line *line, const char *pair)
     line_add(line, &line->variables, pair);
 }
 
+/* In a job the record has the name of the line's task, and the words for its ranks. */
+static struct task_record make_record(const struct run_input *input)
+{
+    const struct word_list *programs = &input->line.programs;
+    const char *script = python_program(programs->words, programs->count);
+    struct task_record record = new_task(&input->launch, input->is_plain ? "plain" : "run",
+                                         script ? script : programs->words[0]);
+    record.arguments = programs->words;
+    record.argument_count = programs->count;
+    record.mpirun = (struct task_words){input->line.recorded.words, input->line.recorded.count};
+    record.plain = input->plain;
+    job_line_find(&input->launch, &record, false);
+    return record;
+}
+
 /* Returns whether the command, the options or an earlier start show that the module is used. */
 static bool find_module(struct run_input *input)
 {
@@ -341,7 +357,7 @@ static bool find_module(struct run_input *input)
     python_take_variables(line->variables.words, line->variables.count);
     if (python_program(line->programs.words, line->programs.count))
         return true;
-    struct task_record record = new_task(&input->launch, "run", line->programs.words[0]);
+    struct task_record record = make_record(input);
     if (discovery_is_recorded(&input->launch, record.task)) {
         record_variable(line, PYTHON_IS_RESIDENT);
         return true;
@@ -384,14 +400,7 @@ static int find_kind(struct run_input *input, struct error *error)
 
 static int start_run(struct run_input *input)
 {
-    const struct word_list *programs = &input->line.programs;
-    const char *script = python_program(programs->words, programs->count);
-    struct task_record record = new_task(&input->launch, input->is_plain ? "plain" : "run",
-                                         script ? script : programs->words[0]);
-    record.arguments = programs->words;
-    record.argument_count = programs->count;
-    record.mpirun = (struct task_words){input->line.recorded.words, input->line.recorded.count};
-    record.plain = input->plain;
+    struct task_record record = make_record(input);
     if (input->may_use_module)
         discovery_watch(&input->launch, record.task);
     return start_task(&input->launch, &record, false);

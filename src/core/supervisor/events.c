@@ -156,6 +156,9 @@ static void record(struct supervisor *s, const struct supervisor_event *event)
     case SUPERVISOR_SPLIT:
         majority_record(s, event);
         break;
+    case SUPERVISOR_JOB_END:
+        s->policy.job_end_s = event->now_s + event->linger_s;
+        break;
     case SUPERVISOR_HURRY:
         s->refill.is_asked = true;
         break;

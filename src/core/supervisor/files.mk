@@ -13,6 +13,7 @@ libcore_la_SOURCES += \
 	src/core/supervisor/plan.c \
 	src/core/supervisor/refill.c \
 	src/core/supervisor/refill.h \
+	src/core/supervisor/requeue_budget.h \
 	src/core/supervisor/supervisor.h \
 	src/core/supervisor/task_states.c \
 	src/core/supervisor/conclusion.c

@@ -187,7 +187,8 @@ enum supervisor_event_type {
     SUPERVISOR_INTERRUPT,     /* The user wants the task killed at once. */
     SUPERVISOR_YIELD_TAKEN,   /* The task has begun to yield. */
     SUPERVISOR_YIELD_DROPPED, /* The request could not be written, or was withdrawn. */
-    SUPERVISOR_ERROR
+    SUPERVISOR_ERROR,
+    SUPERVISOR_JOB_END /* linger_s: the time that the batch job has left */
 };
 
 struct supervisor_event {

@@ -12,9 +12,11 @@
 #include "launch/hosts/places.h"
 #include "store/rundir/rundir.h"
 
-/* An event from the batch system: a signal for the job, or a host being drained or undrained. */
+/* An event from the batch system: a signal for the job, its time limit, or a host being drained or
+ * undrained. */
 struct batch_news {
-    int signal; /* 0 if the news is about a host */
+    int signal;        /* 0 if the news is no signal */
+    double end_time_s; /* the job's end in seconds since 1970; 0 if the news is not about that */
     char host[HOSTS_NAME_BYTES];
     bool drains;
 };
@@ -23,6 +25,8 @@ struct batch_news {
 struct batch_listener {
     /* A deputy requeues the job if the launcher's host is lost. */
     void (*start)(const struct places *places, bool gives_back, bool needs_deputy);
+    /* From now until `stop', reports the job's end at intervals, since a limit can change. */
+    void (*follow_limit)(const struct places *places);
     bool (*take)(struct batch_news *news); /* Returns false if there is no news. Never blocks. */
     bool (*may_signal)(void);              /* Returns whether a signal can still arrive. */
     void (*stop)(void);
@@ -78,6 +82,12 @@ struct batch_script {
     bool names_task;     /* The script must name the task, because its next job has another ID. */
 };
 
+enum batch_preemption {
+    PREEMPTION_NONE,
+    PREEMPTION_REQUEUES,     /* The system requeues the job as soon as its script ends. */
+    PREEMPTION_IS_REMEMBERED /* The job must ask for that, and is requeued once more at its end. */
+};
+
 /* A field is NULL if the system lacks that feature. */
 struct batch_system {
     const char *name;      /* the name shown to the user */
@@ -94,11 +104,23 @@ struct batch_system {
     /* This command reaches a host of the job as ssh would. NULL selects `onward-host reach'. */
     const char *agent;
 
+    /* Returns the beginning of the job's script, or NULL. */
+    const char *(*script_text)(void);
+    /* Returns how long before the job's end its script alone may get a signal, or 0. */
+    double (*warning_lead_s)(void);
+    /* Returns whether the system kills this process soon after the loss of another host. */
+    bool (*ends_with_host)(void);
+    /* Warns if the job's settings make a spare host useless. */
+    void (*check_spare)(void);
+    /* Warns if the job may not be requeued, and notes what a job in its place needs. */
+    void (*prepare_requeue)(void);
+    enum batch_preemption (*find_preemption)(void);
+
     /* Asks the system which hosts the job still has. The caller clears hosts. */
     int (*remaining_hosts)(struct hosts *hosts, struct error *error);
     /* Takes a host out of the job, which goes on without it. */
     int (*give_host)(const struct places *places, const char *host, struct error *error);
-    /* Requeues the job, and prints the result or the reason for a failure. */
+    /* Requeues the job or submits it again, and prints the result or the reason for a failure. */
     void (*requeue)(void);
     /* Keeps the requeued job off these hosts, a list with commas. May be NULL. */
     void (*avoid_hosts)(const char *hosts);

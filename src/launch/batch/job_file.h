@@ -6,12 +6,22 @@
 
 #include "store/rundir/rundir.h"
 
-/* These fields are stored in the job file. The strings are borrowed. */
+/* The first fields are stored in the job file. The strings are borrowed. */
 struct batch_job {
     const char *id;    /* The ID, such as 17, has only characters that are valid in a task name. */
     const char *alias; /* another ID of the job, such as 12_3 in an array, or NULL */
     const char *nodes; /* the node list in the system's notation, or NULL if unknown */
     const char *cluster; /* NULL: not known */
+
+    /* The other fields are not stored. Each is NULL or 0 if it is unknown. */
+    const char *name, *directory, *dependency; /* as the job was submitted */
+    int restarts;                              /* its requeues so far; -1 if unknown */
+    const char *start;                         /* differs between the allocations of one ID */
+    double begin_s;                            /* of this allocation, in seconds since 1970 */
+    int script_pid;                            /* the job script's process, if on this host */
+    bool is_interactive;                       /* The job has no script. */
+    bool has_copies;                           /* A launcher has started this line several times, */
+    int copy;                                  /* and this is one of them, counted from 0. */
 };
 
 /* Writes the job to file_name in the run directory. A failure is only printed, because it merely

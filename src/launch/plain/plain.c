@@ -1,6 +1,7 @@
 /* plain.c - see plain.h. */
 #include "launch/plain/plain.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@
 #include "store/rundir/rundir_completion.h"
 #include "store/rundir/rundir_request.h"
 
+static const double warned_s = 10;
 static const double look_every_s = 0.2, report_limit_s = 3, default_end_limit_s = 5;
 /* Each host has a file, and the file server's load must not grow with their number. */
 static const double read_s_per_host = 0.025;
@@ -91,6 +93,8 @@ int plain_open(struct plain *plain, struct error *error)
 
 void plain_close(struct plain *plain)
 {
+    if (plain->settings && restart_file_newest_ns(&plain->files) > plain->newest_ns)
+        plain->task->result->has_restart_file = true;
     ranks_clear(&plain->ranks);
 }
 
@@ -239,6 +243,18 @@ static void ask_to_stop(struct plain *plain)
         return;
     plain->stops = true;
     plain->stop_deadline_s = clock_now_s() + (plain->opened ? plain->task->settings->stop_s : 0);
+    int warning = plain->task->result->signal; /* The ranks have got it, and may be saving. */
+    bool is_warned = plain->task->settings->job.requeues &&
+                     (warning == SIGUSR1 || warning == SIGUSR2) &&
+                     warning != batch_now()->limit_signal;
+    plain->terminate_s = clock_now_s() + (is_warned ? warned_s : 0);
+}
+
+static void terminate_if_due(struct plain *plain)
+{
+    if (!plain->stops || clock_now_s() < plain->terminate_s)
+        return;
+    plain->terminate_s = INFINITY;
     if (plain->opened && plain->mpirun->child.pid > 0 && !plain->mpirun->child.ended)
         kill(plain->mpirun->child.pid, SIGUSR2);
 }
@@ -313,9 +329,10 @@ static bool conclude(struct plain *plain, bool is_gone)
 
 static void watch_time(struct plain *plain)
 {
-    double end_time_s = plain->settings->end_time_s;
+    double end_time_s = plain->task->end_time_s;
     if (end_time_s > 0 && (double)time(NULL) > end_time_s - plain->task->settings->stop_s)
         ask_to_stop(plain);
+    terminate_if_due(plain);
     if (plain->stops && clock_now_s() > plain->stop_deadline_s) {
         mpirun_kill(plain->mpirun, 0);
         stop(plain);
@@ -395,6 +412,7 @@ int64_t plain_account(struct plain *plain, double down_s, bool has_lost_host)
     int64_t newest_ns = restart_file_newest_ns(&plain->files);
     double seconds = plain->opened ? down_s - plain->opened_s : 0;
     bool is_new = newest_ns > plain->newest_ns && !has_rewritten_dump(plain);
+    plain->task->result->has_restart_file |= is_new;
     /* A program that saves nothing and always fails late must run out of restarts. */
     plain->has_earned = is_new || has_lost_host || plain->ranks.first_bad < 0;
     if (is_new || (newest_ns == 0 && seconds >= long_run_s))

@@ -20,7 +20,6 @@ struct plain_settings {
     const char *restart_file;    /* pattern of the files that restart_command needs, or "" */
     const char *done_file;       /* This file marks completion. With "", the exit status decides. */
     const char *final_statuses;  /* N,... or "any": the program is not started again after these */
-    double end_time_s;           /* seconds since 1970; 0: not known */
 };
 
 struct plain {
@@ -39,6 +38,7 @@ struct plain {
     bool is_final;          /* the program has failed on purpose, and is not started again */
     bool no_room;           /* the completion record could not be written yet */
     double look_s, read_s, opened_s, stop_deadline_s;
+    double terminate_s;  /* when the ranks get the SIGTERM of a stop */
     double ended_s;      /* when all ranks had ended, or mpirun had; 0: not yet */
     int64_t newest_ns;   /* time of the newest restart file when this incarnation began */
     char newest_sum[64]; /* of that file, or "" */

@@ -13,4 +13,6 @@ liblaunch_la_SOURCES += \
 	src/launch/slurm/slurm_joined.h \
 	src/launch/slurm/slurm_news.c \
 	src/launch/slurm/slurm_news.h \
-	src/launch/slurm/slurm_reach.c
+	src/launch/slurm/slurm_reach.c \
+	src/launch/slurm/slurm_script.c \
+	src/launch/slurm/slurm_script.h

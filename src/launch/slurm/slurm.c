@@ -10,11 +10,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "host/setup/core_sets.h"
 #include "launch/batch/ask.h"
 #include "launch/slurm/slurm_ask.h"
 
 enum { MAX_COUNT = 1000000 };
+
+static const double fresh_s = 10;
 
 const char *slurm_job(void)
 {
@@ -45,18 +48,20 @@ static double read_time_s(const char *text)
     return *end == '\0' && time_s > 0 && time_s < 1e11 ? time_s : 0;
 }
 
-/* Slurm before 23.02 does not set SLURM_JOB_END_TIME, so its controller is asked once instead. */
+/* Slurm before 23.02 does not set SLURM_JOB_END_TIME. The variable is also stale once the limit has
+ * changed, so a late line of a job asks the controller too. */
 double slurm_end_time_s(void)
 {
     static double asked_s = -1;
-    const char *text = batch_variable("SLURM_JOB_END_TIME");
+    const char *text = batch_variable("SLURM_JOB_END_TIME"),
+               *begin = batch_variable("SLURM_JOB_START_TIME");
     if (!slurm_is_inside())
         return 0;
-    if (text)
+    if (text && (!begin || clock_since_1970_s() < read_time_s(begin) + fresh_s))
         return read_time_s(text);
     if (asked_s < 0)
         asked_s = read_time_s(slurm_ask_end_time());
-    return asked_s;
+    return asked_s > 0 || !text ? asked_s : read_time_s(text);
 }
 
 /* Reads a positive number and advances *text past it. Returns 0 if there is no valid number. */

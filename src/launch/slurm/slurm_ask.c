@@ -14,6 +14,7 @@
 #include "base/say.h"
 #include "launch/batch/ask.h"
 #include "launch/slurm/slurm.h"
+#include "launch/slurm/slurm_script.h"
 
 extern char **environ;
 
@@ -104,17 +105,29 @@ int slurm_ask_hosts(struct hosts *hosts, struct error *error)
 static const char *const refusals[] = {"presently disabled", "ermission denied", "Only batch jobs",
                                        NULL};
 
+/* The limit may have been shortened a moment ago. *state stays valid. */
+static bool has_timed_out(const char **state)
+{
+    static char kept[32];
+    snprintf(kept, sizeof kept, "%.31s", *state);
+    *state = kept;
+    const char *reason = strcmp(kept, "COMPLETING") ? NULL : ask_field("%r");
+    return reason && !strcmp(reason, "TimeLimit");
+}
+
 /* Returns true if no further attempt is needed or useful. */
 static bool try_requeue(bool is_first)
 {
     char *const command[] = {(char *)"scontrol", (char *)"requeue", (char *)slurm_job_name(), NULL};
     const char *state = slurm_ask_state();
-    if (state &&
-        strcmp(state, "RUNNING") != 0) { /* A job that is being cancelled must not be requeued. */
+    /* A job that is being cancelled must not be requeued. */
+    if (state && strcmp(state, "RUNNING") != 0 && !(is_first && has_timed_out(&state))) {
         say(is_first ? "job %s is %s: it does not go back into the queue" : "job %s is %s",
             slurm_job_name(), state);
         return true;
     }
+    if (slurm_submit_again())
+        return true;
     if (is_first)
         say("job %s goes back into the queue", slurm_job_name());
     if (slurm_ask(command, requeue_limit_s, &result))

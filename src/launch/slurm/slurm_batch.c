@@ -2,21 +2,40 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "launch/batch/ask.h"
 #include "launch/batch/batch.h"
 #include "launch/slurm/slurm.h"
 #include "launch/slurm/slurm_ask.h"
 #include "launch/slurm/slurm_joined.h"
 #include "launch/slurm/slurm_news.h"
+#include "launch/slurm/slurm_script.h"
 
+static int read_number(const char *name)
+{
+    return batch_variable(name) ? atoi(getenv(name)) : 0;
+}
+
+/* sbatch sets ENVIRONMENT=BATCH, and salloc does not. */
 static bool find_job(struct batch_job *job)
 {
     if (!slurm_is_inside())
         return false;
+    const char *kind = getenv("ENVIRONMENT");
     bool is_element = strcmp(slurm_job_name(), slurm_job()) != 0;
     *job = (struct batch_job){.id = slurm_job(),
                               .alias = is_element ? slurm_job_name() : NULL,
                               .nodes = getenv("SLURM_JOB_NODELIST"),
-                              .cluster = getenv("SLURM_CLUSTER_NAME")};
+                              .cluster = getenv("SLURM_CLUSTER_NAME"),
+                              .name = getenv("SLURM_JOB_NAME"),
+                              .directory = batch_variable("SLURM_SUBMIT_DIR"),
+                              .dependency = batch_variable("SLURM_JOB_DEPENDENCY"),
+                              .restarts = read_number("SLURM_RESTART_COUNT"),
+                              .start = batch_variable("SLURM_JOB_START_TIME"),
+                              .is_interactive = strcmp(kind ? kind : "", "BATCH") != 0,
+                              .has_copies = read_number("SLURM_STEP_NUM_TASKS") > 1};
+    job->begin_s = job->start ? strtod(job->start, NULL) : 0;
+    job->script_pid = getenv("SLURM_STEP_ID") ? 0 : read_number("SLURM_TASK_PID");
+    job->copy = job->has_copies ? read_number("SLURM_PROCID") : 0;
     return true;
 }
 
@@ -29,6 +48,8 @@ static bool run_helper(int argc, char **argv, int *exit_code)
         *exit_code = slurm_hear();
     else if (argc == 2 && !strcmp(word, "watch"))
         *exit_code = slurm_watch();
+    else if (argc == 2 && !strcmp(word, "limit"))
+        *exit_code = slurm_follow_limit();
     else if (argc == 2 && !strcmp(word, "deputize"))
         *exit_code = slurm_deputize();
     else
@@ -65,6 +86,12 @@ const struct batch_system slurm_batch = {.name = "Slurm",
                                          .end_time_s = slurm_end_time_s,
                                          .hosts = slurm_hosts,
                                          .check_job = slurm_check_job,
+                                         .script_text = slurm_script_text,
+                                         .warning_lead_s = slurm_warning_lead_s,
+                                         .ends_with_host = slurm_ends_with_host,
+                                         .check_spare = slurm_check_spare,
+                                         .prepare_requeue = slurm_prepare_requeue,
+                                         .find_preemption = slurm_find_preemption,
                                          .remaining_hosts = slurm_ask_hosts,
                                          .give_host = slurm_give_host,
                                          .requeue = slurm_requeue,

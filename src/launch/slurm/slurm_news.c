@@ -8,7 +8,9 @@
  * answers, and only if the answer matters. */
 #include "launch/slurm/slurm_news.h"
 
+#include <ctype.h>
 #include <errno.h>
+#include <math.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +18,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/process/child.h"
 #include "base/say.h"
 #include "launch/slurm/slurm.h"
@@ -23,7 +26,7 @@
 #include "launch/slurm/slurm_joined.h"
 
 enum { LINE_BYTES = 512 };
-enum { HEAR, WATCH, DEPUTIZE, SOURCES };
+enum { HEAR, WATCH, LIMIT, DEPUTIZE, SOURCES };
 
 /* The output of each child. One set is enough, because a launcher runs in one job. */
 static struct source {
@@ -37,7 +40,7 @@ static struct source {
 #define SLURM_NEWS_INTERVAL_S 60
 #endif
 static const double interval_s = SLURM_NEWS_INTERVAL_S, longest_interval_s = 600, slow_factor = 20,
-                    query_limit_s = 20;
+                    query_limit_s = 20, least_interval_s = SLURM_NEWS_INTERVAL_S / 12.0, no_end_s = 4e9;
 
 /* `program` is split into words at blanks. Without ONWARD_INCARNATION, the sweep after a restart of
  * mpirun does not take the child for a process of the task. */
@@ -78,9 +81,10 @@ static const char *usable_host(const struct places *places, uint32_t number)
 static void start_step(struct source *source, const struct places *places, const char *host,
                        const char *what)
 {
-    char command[4200];
+    char command[4200], agent[4200];
+    snprintf(agent, sizeof agent, "%.4000s reach", places->program);
     snprintf(command, sizeof command, "exec '%.4000s' %s", places->program, what);
-    start(source, places->agent, host, command);
+    start(source, batch_reaches(places->agent) ? places->agent : agent, host, command);
 }
 
 static void start_news(const struct places *places, bool gives_back, bool needs_deputy)
@@ -90,12 +94,18 @@ static void start_news(const struct places *places, bool gives_back, bool needs_
     if (!first || !slurm_is_inside())
         return;
     bool by_step = batch_reaches(places->agent);
-    if (by_step)
-        start_step(&sources[HEAR], places, first, "hear");
+    const char *own = getenv("SLURM_STEP_ID") ? NULL : getenv("SLURMD_NODENAME");
+    if (by_step || own) /* A task on the script's node alone has no other step. */
+        start_step(&sources[HEAR], places, by_step ? first : own, "hear");
     if (gives_back && second) /* A job cannot give back its only node. */
         start(&sources[WATCH], places->program, "", "watch");
     if (needs_deputy && by_step && second && places_is_local(first))
         start_step(&sources[DEPUTIZE], places, second, "deputize");
+}
+
+static void follow_limit(const struct places *places)
+{
+    start(&sources[LIMIT], places->program, "", "limit");
 }
 
 /* Moves the source's next whole line to text. Returns false if there is none yet. */
@@ -128,6 +138,8 @@ static bool read_item(const char *line, struct batch_news *item)
     *item = (struct batch_news){.signal = 0};
     if (sscanf(line, "signal %d", &item->signal) == 1)
         return item->signal > 0;
+    if (sscanf(line, "end %lf", &item->end_time_s) == 1)
+        return item->end_time_s > 0;
     if (sscanf(line, "%15s %255s", verb, item->host) != 2)
         return false;
     item->drains = !strcmp(verb, "drain");
@@ -156,7 +168,7 @@ static void stop_news(void)
     memset(sources, 0, sizeof sources);
 }
 
-const struct batch_listener slurm_listener = {start_news, take_news, may_signal, stop_news};
+const struct batch_listener slurm_listener = {start_news, follow_limit, take_news, may_signal, stop_news};
 
 int slurm_hear(void)
 {
@@ -172,6 +184,31 @@ int slurm_hear(void)
         return 1;
     printf("signal %d\n", number);
     return finish_output(0);
+}
+
+/* The queries come closer together as the end nears. Slurm extends the limit of a suspended job, and
+ * then sends SIGCONT. */
+int slurm_follow_limit(void)
+{
+    double end_s = slurm_end_time_s();
+    sigset_t resumed;
+    int code = 0;
+    sigemptyset(&resumed);
+    sigaddset(&resumed, SIGCONT);
+    sigprocmask(SIG_BLOCK, &resumed, NULL);
+    while (code == 0) {
+        double pause_s = end_s > 0 ? (end_s - clock_since_1970_s()) / 4 : interval_s;
+        pause_s = fmin(fmax(pause_s, least_interval_s), interval_s);
+        sigtimedwait(&resumed, NULL,
+                     &(struct timespec){(time_t)pause_s, (long)(fmod(pause_s, 1) * 1e9)});
+        const char *text = slurm_ask_end_time();
+        if (!*text)
+            continue;
+        end_s = isdigit((unsigned char)*text) ? strtod(text, NULL) : no_end_s;
+        printf("end %.0f\n", end_s);
+        code = finish_output(0);
+    }
+    return code;
 }
 
 /* Is the name a line of the output? */

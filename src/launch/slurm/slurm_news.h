@@ -1,5 +1,5 @@
-/* slurm_news.h - reports two events that Slurm does not tell the job script: signals to the job's
- * steps (scancel --signal, preemption), and draining nodes. */
+/* slurm_news.h - reports what Slurm does not tell the job script: signals to the job's
+ * steps (scancel --signal, preemption), a changed time limit, and draining nodes. */
 #ifndef LAUNCH_SLURM_NEWS_H
 #define LAUNCH_SLURM_NEWS_H
 
@@ -12,6 +12,8 @@ extern const struct batch_listener slurm_listener;
 
 /* `onward-host hear' waits in a job step for a signal, and prints "signal N". */
 int slurm_hear(void);
+/* `onward-host limit' polls Slurm, and prints "end SECONDS" for each answer. */
+int slurm_follow_limit(void);
 /* `onward-host watch' polls Slurm, and prints "drain HOST" or "undrain HOST" for each change. */
 int slurm_watch(void);
 

@@ -2,6 +2,7 @@
 #include "launch/supervise/signals.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -13,6 +14,7 @@
 
 /* A person does not press Ctrl-C twice within this time. */
 static const double same_interrupt_s = 0.3;
+
 
 int signals_open(struct signals *signals, struct error *error)
 {
@@ -62,12 +64,20 @@ static void count_interrupt(struct signals *signals)
     signals->interrupt_s = now_s;
 }
 
-/* A plain program writes its own restart files, often on one of these signals. */
+/* A plain program writes its own restart files, often on one of these signals. In a job that is to be
+ * requeued they warn of its end, so the program is stopped once it has had time for that. */
 static bool is_for_ranks(const struct task *task, int number)
 {
     const struct batch_system *batch = batch_now();
     return task->settings->plain && (number == SIGUSR1 || number == SIGUSR2) &&
            !(batch && number == batch->limit_signal);
+}
+
+static void pass_to_ranks(struct task *task, int number)
+{
+    keepers_tell_all(&task->keepers, json_pack("{s:s, s:i}", "order", "signal", "number", number));
+    if (task->settings->job.requeues)
+        ask_for_stop(task, number);
 }
 
 void signals_look(struct signals *signals)
@@ -77,8 +87,7 @@ void signals_look(struct signals *signals)
         if (info.ssi_signo == SIGINT)
             count_interrupt(signals);
         if (is_for_ranks(signals->task, (int)info.ssi_signo))
-            keepers_tell_all(&signals->task->keepers, json_pack("{s:s, s:i}", "order", "signal",
-                                                                "number", (int)info.ssi_signo));
+            pass_to_ranks(signals->task, (int)info.ssi_signo);
         else if (info.ssi_signo != SIGCHLD)
             ask_for_stop(signals->task, (int)info.ssi_signo);
     }
@@ -113,6 +122,8 @@ void signals_listen(struct signals *signals)
     signals_stop_listening(signals);
     listener->start(task->places, task->settings->job.give_back,
                     !task->supervisor.policy.has_lease);
+    if (task->settings->job.follows_limit)
+        listener->follow_limit(task->places);
     memcpy(signals->heard_on, hosts, sizeof hosts);
     signals->is_listening = true;
 }
@@ -130,12 +141,38 @@ static void take_signal_of_steps(struct task *task, int number)
     task_cut_off(task, OUTCOME_CUT_OFF, "the job's steps were signalled");
 }
 
+/* The controller is told at each answer, since one that takes over knows only the first limit. */
+static void take_end_time(struct task *task, double job_end_s)
+{
+    const struct supervisor *supervisor = &task->supervisor;
+    struct run_request request = {.request = "end-time",
+                                  .end_time_s = job_end_s - task->settings->job.lead_s};
+    double left_s = job_end_s - clock_since_1970_s();
+    char text[32];
+    if (request.end_time_s == task->end_time_s && task->end_time_s == task->settings->end_time_s)
+        return;
+    if (request.end_time_s != task->end_time_s && !supervisor->stop.is_asked)
+        task_say(task, "onward: the job's time limit has changed: %.0f s are left", left_s);
+    task->end_time_s = request.end_time_s;
+    task_tell(task, (struct supervisor_event){.type = SUPERVISOR_JOB_END, .linger_s = left_s});
+    snprintf(text, sizeof text, "%.0f", task->end_time_s);
+    setenv("ONWARD_END_TIME", text, 1);
+    if (!task->settings->plain && supervisor->state == TASK_RUNNING && !supervisor->stop.is_asked)
+        task_put_request(task, &request);
+}
+
 void signals_look_at_batch(struct task *task)
 {
     const struct batch_listener *listener = find_listener();
     struct batch_news item;
+    if (task->settings->job.ends_with_host && task->result->hosts_lost > 0 && !task->result->signal) {
+        task_say(task, "onward: %s will kill this job step with the lost host", batch_now()->name);
+        ask_for_stop(task, SIGTERM);
+    }
     while (listener && listener->take(&item))
-        if (item.signal)
+        if (item.end_time_s > 0)
+            take_end_time(task, item.end_time_s);
+        else if (item.signal)
             take_signal_of_steps(task, item.signal);
         else
             task_put_host_request(task, item.drains ? "drain" : "undrain", item.host,

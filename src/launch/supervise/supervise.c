@@ -40,7 +40,7 @@ static void open_supervisor(struct supervision *s)
         .grace_s = settings->grace_s,
         .disk_s = settings->wait_s > 0 ? settings->wait_s : default_disk_s,
         .health_check_s = getenv(HEALTH_CHECK_VARIABLE) ? HEALTH_CHECK_LIMIT_S : 0,
-        .job_end_s = settings->end_time_s > 0 ? now_s + left_s : 0,
+        .job_end_s = settings->end_time_s > 0 ? now_s + left_s + settings->job.lead_s : 0,
         .is_new = settings->incarnation <= 1,
         .is_plain = settings->plain != NULL,
         .is_resident = settings->residents.relay != NULL,
@@ -194,6 +194,7 @@ int supervise(const struct supervise_settings *settings, struct supervise_result
     }
     s->task.settings = settings;
     s->task.result = result;
+    s->task.end_time_s = settings->end_time_s;
     s->task.places = &settings->allotment->places;
     s->task.incarnation = settings->incarnation;
     s->task.starts.best_checkpoint = -1;

@@ -43,6 +43,10 @@ struct supervise_settings {
     struct {
         bool give_back;          /* hosts that are drained go back to Slurm */
         struct node_range nodes; /* of --grow */
+        bool requeues;           /* A stop leads to the job's next allocation. */
+        bool follows_limit;      /* end_time_s is the job's limit, which may change, */
+        double lead_s;           /* less this time. */
+        bool ends_with_host;     /* The batch system kills the launcher after a host's loss. */
     } job;
     struct {
         const char *relay; /* the path of onward-relay if the program is resident, or NULL */
@@ -66,6 +70,7 @@ struct supervise_result {
     bool follows_kill;        /* The launcher before was killed, so its job script is alive. */
     bool has_resigned;   /* The task has moved because this launcher's job gives its hosts back. */
     bool has_progressed; /* A step was completed under this launcher. */
+    bool has_restart_file; /* A plain program has written a restart file under this launcher. */
     bool has_moved;      /* The task goes on under another launcher. */
     bool was_asked_to_stop; /* An operator requested the stop. */
     double seconds;         /* since the first start */

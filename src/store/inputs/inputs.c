@@ -247,6 +247,12 @@ void inputs_add_argument(struct inputs *inputs, const char *word)
         watch(inputs, entry, path);
 }
 
+void inputs_trust_words(struct inputs *inputs)
+{
+    if (inputs)
+        inputs->trusts_words = true;
+}
+
 void inputs_add_text(struct inputs *inputs, const char *word)
 {
     add_word(inputs, word);

@@ -45,6 +45,9 @@ void inputs_add_module(struct inputs *inputs, const char *name, const char *path
 /* Adds standard input, if it is a pipe, or a file that nobody has begun to read. */
 void inputs_add_standard_input(struct inputs *inputs);
 
+/* Lets the words of the command differ from the stored ones. Their files are still compared. */
+void inputs_trust_words(struct inputs *inputs);
+
 /* Visits the files that have been added. `entry` has their contents as in content.h, and lives as
  * long as the inputs. */
 typedef void inputs_visitor(void *context, const char *word, const char *path, const json_t *entry);

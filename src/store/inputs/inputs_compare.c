@@ -24,7 +24,7 @@ struct differences {
 
 struct comparison {
     const char *was_in, *is_in; /* the working directories; was_in is "" without inputs.json */
-    bool may_edit, lacks_output;
+    bool may_edit, trusts_words, lacks_output;
     struct differences changes, remarks;
 };
 
@@ -165,6 +165,8 @@ static bool agree(const json_t *was, const json_t *is, const char *key)
 
 static bool is_same_text(const struct comparison *c, const json_t *was, const json_t *is)
 {
+    if (c->trusts_words && json_object_get(is, "word"))
+        return true;
     if (agree(was, is, "text") || (*entry_text(is, "interpreter") && agree(was, is, "interpreter")))
         return true;
     return json_object_get(is, "role") && agree(was, is, "option") &&
@@ -301,6 +303,7 @@ int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_ed
     struct comparison c = {.was_in = entry_text(stored, "directory"),
                            .is_in = entry_text(inputs->root, "directory"),
                            .may_edit = may_edit,
+                           .trusts_words = inputs->trusts_words,
                            .changes.words = words_start(verdict->changes, sizeof verdict->changes),
                            .remarks.words = words_start(verdict->remarks, sizeof verdict->remarks)};
     compare_all(&c, json_object_get(stored, "inputs"), inputs->entries);

@@ -26,7 +26,7 @@ struct inputs {
     json_t *described;      /* [[ENTRY, PATH]]: all files, as they were at first */
     uint32_t word_count, mentioned_count;
     uint64_t summed_bytes;
-    bool has_standard_input;
+    bool has_standard_input, trusts_words;
     bool has_failed; /* memory ran out */
     bool is_stored;  /* inputs.json equals root */
     size_t next_file;

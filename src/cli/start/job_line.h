@@ -1,0 +1,24 @@
+/* job_line.h - finds the task of a launching line in its batch job.
+ *
+ * The first allocation gives each line a new task. In a later one, a line takes the oldest free task
+ * whose line matches it (launch/batch/line_match.h). doc/developers/jobs.md has the rules. */
+#ifndef LAUNCH_JOB_LINE_H
+#define LAUNCH_JOB_LINE_H
+
+#include "cli/options/launch_options.h"
+#include "launch/batch/job_book.h"
+
+struct job_line {
+    struct job_book book;
+    bool has_same_words; /* The line is the task's own, even if some words are new. */
+    bool is_passed_over; /* An earlier allocation has completed the task. */
+    int replaced;        /* the unfinished tasks in a row whose place this one has taken */
+};
+
+/* Gives the record its task's name and the words for the ranks. It may also change the working
+ * directory and variables. start_task calls this; a verb that needs the name sooner calls it before.
+ * The first call decides. Outside of a job the result is all zero. `again` is as for start_task. */
+const struct job_line *job_line_find(const struct launch_options *options,
+                                     struct task_record *record, bool again);
+
+#endif

@@ -1,0 +1,276 @@
+/* next_job.c - see next_job.h. requeues.json in the run directory has the task's budget. */
+#include "cli/start/next_job.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/say.h"
+#include "cli/start/start.h"
+#include "core/supervisor/requeue_budget.h"
+#include "host/keeper/succession.h"
+#include "launch/batch/batch.h"
+#include "launch/batch/job_script.h"
+#include "launch/follow/event.h"
+#include "launch/hosts/hosts.h"
+#include "store/rundir/run_file.h"
+#include "store/rundir/rundir_request.h"
+
+enum { MOST_FILES = 10000, MOST_DEPTH = 2 };
+
+static const char budget_file[] = "requeues.json";
+/* A task that has less time before the warning would only start and stop. */
+static const double least_run_s = 20, others_limit_s = 120, look_s = 0.1;
+
+static const struct job_line *line;
+static double begin_s;
+static bool ends_script;
+
+/* ---- at the start ---- */
+
+/* Without a way to hold the script's signal, the task must have stopped before it comes. */
+static double find_lead_s(const struct batch_system *batch, double end_time_s)
+{
+    double lead_s = batch->warning_lead_s ? batch->warning_lead_s() : 0;
+    if (lead_s <= 0 || end_time_s <= 0)
+        return 0;
+    if (end_time_s - lead_s > begin_s + least_run_s)
+        return lead_s;
+    say("warning: the signal of --signal=B: may come at any moment, and reaches only the job's "
+        "shell: expected `exec' before onward, or no B:");
+    return 0;
+}
+
+void next_job_prepare(struct launch_options *options, struct task_record *record,
+                      const struct job_line *own_line)
+{
+    const struct batch_system *batch = batch_now();
+    struct supervise_settings *settings = &options->supervise;
+    struct batch_job job;
+    line = own_line;
+    if (!batch || !batch->find_job(&job))
+        return;
+    begin_s = clock_since_1970_s();
+    options->requeue |= options->requeues_by_default && !options->no_requeue && !job.is_interactive;
+    if (settings->job.nodes.most > 0)
+        return;
+    settings->job.requeues = options->requeue;
+    settings->job.follows_limit = settings->end_time_s <= 0;
+    if (settings->job.follows_limit)
+        settings->end_time_s = batch->end_time_s();
+    if (!options->requeue)
+        return;
+    if (options->hosts.wait_s <
+        0) /* The next allocation has whole nodes, and this one gets none. */
+        record->lost_hosts.wait_s = 0;
+    if (!options->detaches)
+        job_script_find(job.script_pid);
+    if (batch->prepare_requeue && !getenv(SUCCESSOR_VARIABLE))
+        batch->prepare_requeue();
+    settings->job.ends_with_host = batch->ends_with_host && batch->ends_with_host();
+    if (job_script_waits() && !job_script_hold() && settings->job.follows_limit)
+        settings->end_time_s -= settings->job.lead_s = find_lead_s(batch, settings->end_time_s);
+}
+
+void next_job_warn(const struct task_record *record)
+{
+    const struct batch_system *batch = batch_now();
+    uint32_t slots = 0;
+    bool has_spare = start_is_world(record) && strchr(record->hosts, ',') &&
+                     hosts_text_slots(record->hosts, 0, &slots, NULL) == ONWARD_OK &&
+                     slots > record->workers;
+    if (has_spare && batch && batch->check_spare)
+        batch->check_spare();
+}
+
+/* ---- progress ---- */
+
+static bool is_stream(const struct stat *file)
+{
+    struct stat stream;
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+        if (fstat(fd, &stream) == 0 && stream.st_dev == file->st_dev &&
+            stream.st_ino == file->st_ino)
+            return true;
+    return false;
+}
+
+/* Looks for a file that was written since the line began. Closes fd. */
+static bool has_new_file(int fd, const struct stat *runs, int depth, int *left)
+{
+    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
+    bool is_found = false;
+    struct stat file;
+    for (const struct dirent *entry; folder && !is_found && (entry = readdir(folder));) {
+        if (entry->d_name[0] == '.' || fstatat(fd, entry->d_name, &file, 0) != 0)
+            continue;
+        if (--*left < 0 || S_ISREG(file.st_mode))
+            is_found = *left < 0 || ((double)file.st_mtime > begin_s && !is_stream(&file));
+        else if (S_ISDIR(file.st_mode) && depth < MOST_DEPTH && file.st_ino != runs->st_ino)
+            is_found = has_new_file(openat(fd, entry->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
+                                    runs, depth + 1, left);
+    }
+    if (folder)
+        closedir(folder);
+    return is_found;
+}
+
+static bool has_written(const struct rundir *rundir)
+{
+    char base[PATH_MAX];
+    struct stat runs = {.st_ino = 0}, here = runs;
+    if (file_parent(base, sizeof base, rundir_path(rundir), NULL) == ONWARD_OK &&
+        stat(base, &runs) == 0 && stat(".", &here) == 0 && here.st_ino == runs.st_ino)
+        stat(rundir_path(rundir), &runs);
+    return has_new_file(open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), &runs, 0,
+                        &(int){MOST_FILES});
+}
+
+static bool is_worth_it(const struct rundir *rundir, const struct supervise_result *result,
+                        json_t *stored)
+{
+    struct requeue_budget budget = {(int)event_number(stored, "idle"),
+                                    (int)event_number(stored, "unseen")};
+    int64_t step = result->status.checkpoint_step;
+    bool is_saved = result->has_restart_file || (step > 0 && step != event_number(stored, "step") &&
+                                                 result->status.step_count < RUNDIR_ENDLESS_STEPS);
+    enum allocation_gain gain = is_saved              ? GAIN_SAVED
+                                : has_written(rundir) ? GAIN_UNSEEN
+                                                      : GAIN_NONE;
+    bool allows =
+        requeue_budget_allows(&budget, gain, line->replaced, json_object_size(stored) == 0);
+    if (!allows && is_saved)
+        say("job %s is not requeued: its line has changed %d times, and began anew each time",
+            batch_job(), line->replaced);
+    else if (!allows)
+        say("job %s is not requeued: the task has saved nothing new in %d allocations", batch_job(),
+            budget.unseen);
+    else if (!is_saved)
+        say("warning: onward has seen no new checkpoint or restart file (--restart-file), so the "
+            "next allocation may repeat this one; it gives up after %d of these",
+            gain == GAIN_NONE ? REQUEUE_MOST_IDLE : REQUEUE_MOST_UNSEEN);
+    budget = allows ? budget : (struct requeue_budget){0, 0}; /* The user may try again. */
+    json_object_update_new(stored, json_pack("{s:i, s:i, s:I}", "idle", budget.idle, "unseen",
+                                             budget.unseen, "step", (json_int_t)step));
+    return allows;
+}
+
+/* ---- at the end ---- */
+
+static bool runs(struct rundir *rundir)
+{
+    struct run_status status;
+    bool is_owned = false;
+    return rundir && rundir_is_owned(rundir, &is_owned, NULL) == ONWARD_OK && is_owned &&
+           (rundir_read_status(rundir, &status, NULL) != ONWARD_OK || status.exit_code < 0);
+}
+
+/* The end of the job would leave parallel lines no time to save. */
+static void stop_other_lines(const struct job_book *book, const struct rundir *own)
+{
+    json_t *entries = job_book_list(book);
+    double end_s = clock_now_s() + others_limit_s;
+    for (int has_asked = 0; has_asked < 2; has_asked++)
+        for (size_t i = 0; i < json_array_size(entries); i++) {
+            struct run_request stop = {.request = "stop", .by = RUNDIR_BY_FORMER_LAUNCHER};
+            struct rundir *other = job_book_open_task(json_array_get(entries, i), &(bool){false});
+            bool is_other = other && strcmp(rundir_path(other), rundir_path(own)) != 0;
+            if (is_other && !has_asked && runs(other))
+                rundir_put_request(other, &stop, NULL); /* The wait has its bound. */
+            while (is_other && has_asked && runs(other) && clock_now_s() < end_s)
+                sleep_s(look_s);
+            rundir_close(other);
+        }
+    json_decref(entries);
+}
+
+static void requeue(const struct batch_system *batch, const struct supervise_result *result,
+                    json_t *stored)
+{
+    bool has_unhealthy = *result->unhealthy_hosts && batch->avoid_hosts;
+    enum batch_preemption preemption =
+        job_script_pid() && batch->find_preemption ? batch->find_preemption() : PREEMPTION_NONE;
+    bool by_exit = preemption == PREEMPTION_REQUEUES && !has_unhealthy;
+    if (preemption != PREEMPTION_NONE)
+        json_object_set_new(stored, "owes_requeue", json_string(by_exit ? "" : batch_job()));
+    if (by_exit) {
+        say("job %s is preempted, and goes back into the queue as its script ends", batch_job());
+        return;
+    }
+    if (*line->book.path && !job_book_claim(&line->book, "requeue.")) {
+        sleep_s(others_limit_s / 4); /* Another line requeues the job, and then ends this one. */
+        return;
+    }
+    batch->requeue();
+    if (has_unhealthy)
+        batch->avoid_hosts(result->unhealthy_hosts);
+}
+
+static json_t *load_budget(const struct rundir *rundir)
+{
+    json_t *stored = run_file_load(rundir_path(rundir), budget_file);
+    return stored ? stored : json_object();
+}
+
+void next_job_ask(const struct rundir *rundir, const struct supervise_result *result)
+{
+    struct error error;
+    json_t *stored = load_budget(rundir);
+    bool is_worth = result->exit_code == 0 || is_worth_it(rundir, result, stored);
+    ends_script = true;
+    if (run_file_save(rundir_path(rundir), budget_file, json_incref(stored), &error) != ONWARD_OK)
+        say("warning: this allocation is not counted: %s", error.text);
+    stop_other_lines(&line->book, rundir);
+    if (is_worth)
+        requeue(batch_now(), result, stored);
+    run_file_save(rundir_path(rundir), budget_file, stored, NULL); /* Only owes_requeue is new. */
+}
+
+/* After a preemption that the job has not ended by itself, Slurm requeues it once more at its end.
+ * The script's last lines would then run twice. */
+static bool pays_requeue(const struct rundir *rundir)
+{
+    json_t *stored = load_budget(rundir);
+    bool owes =
+        !strcmp(event_text(stored, "owes_requeue"), batch_job()) &&
+        json_object_del(stored, "owes_requeue") == 0 &&
+        run_file_save(rundir_path(rundir), budget_file, json_incref(stored), NULL) == ONWARD_OK;
+    json_decref(stored);
+    return owes;
+}
+
+void next_job_forgo(const struct launch_options *options, const struct rundir *rundir,
+                    const struct supervise_result *result)
+{
+    bool is_stopped = !strcmp(result->state, "stopped") || result->exit_code == EXIT_TOO_FEW;
+    if (is_stopped) /* A script may try the line again. */
+        job_book_release(&line->book, strrchr(rundir_path(rundir), '/') + 1);
+    if (!options->requeue || !job_script_waits())
+        return;
+    if (result->exit_code == 0 && job_script_is_held()) {
+        next_job_ask(rundir, result); /* The signal would end the script before its last line. */
+    } else if (result->exit_code == 0 && pays_requeue(rundir)) {
+        say("job %s was preempted, so Slurm requeues it once more: the script's next lines run "
+            "then",
+            batch_job());
+        stop_other_lines(&line->book, rundir);
+        ends_script = true;
+    }
+    ends_script |= is_stopped && options->requeues_by_default;
+}
+
+void next_job_follow(const struct launch_options *options, int exit_code)
+{
+    ends_script = options->requeue && (exit_code == EXIT_RESUMABLE || exit_code == EXIT_TOO_FEW);
+}
+
+void next_job_leave(void)
+{
+    if (ends_script && job_script_waits())
+        say("the job script ends here, so that its next line does not run in this allocation");
+    if (ends_script)
+        job_script_end();
+}

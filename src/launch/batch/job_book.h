@@ -1,0 +1,44 @@
+/* job_book.h - the record of a job's launching lines, which its later allocations read.
+ *
+ *     DIR/.jobs-UID/JOB.json                the head of a job: its newest allocation, and its book
+ *                   chain-HASH.json         the head of the newest job with this script and name
+ *                   BOOK/TASK.json          an entry: the line that began the task
+ *                   BOOK/TASK@ALLOCATION    a claim: a line of that allocation has taken the task
+ *
+ * A job keeps its book through requeues. A job of a chain takes over the book of an unfinished
+ * predecessor. Entries and claims are created exclusively, so parallel lines need no lock. */
+#ifndef LAUNCH_JOB_BOOK_H
+#define LAUNCH_JOB_BOOK_H
+
+#include "launch/batch/job_file.h"
+
+/* The path of this job's head. A job that is submitted in its place gets it in the second one. */
+#define JOB_BOOK_VARIABLE "ONWARD_JOB_HEAD"
+#define JOB_BOOK_FOLLOWS_VARIABLE "ONWARD_FOLLOWS_JOB"
+
+enum { JOB_BOOK_NAME_BYTES = 160 };
+
+struct job_book {
+    char path[PATH_MAX]; /* "": not open */
+    char allocation[JOB_BOOK_NAME_BYTES];
+    bool continues;      /* An earlier allocation or job has run this script. */
+    bool may_have_unlisted; /* That one has left no book, as a release before 0.6 does. */
+};
+
+/* Finds or begins the book of the current job. `directory` is that of --dir, or NULL. */
+int job_book_open(struct job_book *book, const char *directory, struct error *error);
+
+/* Returns the oldest entries first, as a new array. Each gets the key "is_claimed". */
+json_t *job_book_list(const struct job_book *book);
+/* Adds an entry with the keys "task", "base" and "order". Returns ONWARD_ERR_IN_USE if the task has
+ * one. With is_claimed, no other line of this allocation can take the task. */
+int job_book_add(const struct job_book *book, const json_t *entry, bool is_claimed,
+                 struct error *error);
+/* Returns false if another line of this allocation has the task. */
+bool job_book_claim(const struct job_book *book, const char *task);
+void job_book_release(const struct job_book *book, const char *task);
+
+/* Opens an entry's run directory. Returns NULL if the task was removed. */
+struct rundir *job_book_open_task(const json_t *entry, bool *is_complete);
+
+#endif

@@ -1,0 +1,126 @@
+/* job_script.c - see job_script.h. */
+#include "launch/batch/job_script.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/ptrace.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/process.h"
+#include "base/process/child.h"
+#include "base/shield.h"
+
+enum { MOST_ANCESTORS = 64, ANSWER_LIMIT_MS = 5000 };
+
+/* A script may take so long for its trap on EXIT. */
+static const double exit_limit_s = 5, look_s = 0.02;
+
+static pid_t script_pid;
+static bool is_in_background;
+static struct child tracer;
+
+void job_script_find(pid_t script)
+{
+    struct process process = {.parent = getpid()};
+    struct sigaction quit;
+    for (int i = 0; i < MOST_ANCESTORS && script > 1 && process.parent != script; i++)
+        if (!process_read(process.parent, &process))
+            return;
+    script_pid = process.parent == script ? script : 0;
+    /* A shell without a terminal starts a command with & in this way. */
+    is_in_background = sigaction(SIGQUIT, NULL, &quit) == 0 && quit.sa_handler == SIG_IGN;
+}
+
+pid_t job_script_pid(void)
+{
+    return script_pid;
+}
+
+bool job_script_waits(void)
+{
+    return script_pid > 0 && script_pid != getpid();
+}
+
+static sigset_t list_warnings(void)
+{
+    sigset_t warnings;
+    sigemptyset(&warnings);
+    for (int i = 0; i < SHIELD_SIGNAL_COUNT; i++)
+        sigaddset(&warnings, shield_signal(i));
+    return warnings;
+}
+
+/* Writes a byte to the socket once the script is traced, and another one once it is held. The kernel
+ * delivers the held signal when this process ends. */
+_Noreturn static void trace(pid_t launcher, int socket)
+{
+    sigset_t all, warnings = list_warnings();
+    int status;
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, NULL);
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != launcher ||
+        ptrace(PTRACE_SEIZE, script_pid, NULL, NULL) != 0 || write(socket, "t", 1) != 1)
+        _exit(1);
+    while (waitpid(script_pid, &status, __WALL) == script_pid && WIFSTOPPED(status)) {
+        int number = WSTOPSIG(status);
+        if (status >> 16 == PTRACE_EVENT_STOP) { /* The job is suspended, or resumed. */
+            ptrace(number == SIGTRAP ? PTRACE_CONT : PTRACE_LISTEN, script_pid, NULL, NULL);
+        } else if (!sigismember(&warnings, number)) {
+            ptrace(PTRACE_CONT, script_pid, NULL, (void *)(intptr_t)number);
+        } else if (write(socket, "h", 1) != 1 || kill(launcher, number) != 0) {
+            break;
+        }
+    }
+    _exit(0);
+}
+
+static bool hears_tracer(int limit_ms)
+{
+    struct pollfd socket = {.fd = tracer.input, .events = POLLIN};
+    char byte;
+    return tracer.pid > 0 && poll(&socket, 1, limit_ms) > 0 && read(tracer.input, &byte, 1) == 1;
+}
+
+bool job_script_hold(void)
+{
+    sigset_t warnings = list_warnings();
+    pid_t launcher = getpid();
+    if (!job_script_waits())
+        return false;
+    sigprocmask(SIG_BLOCK, &warnings, NULL);
+    if (child_fork(&tracer) == 0)
+        trace(launcher, child_detach(tracer.input));
+    return hears_tracer(ANSWER_LIMIT_MS);
+}
+
+bool job_script_is_held(void)
+{
+    static bool is_held;
+    return is_held = is_held || hears_tracer(0);
+}
+
+/* A shell runs no trap but that on EXIT while its command lives. After a command with &, any trap
+ * would end the shell's `wait', and lead on to the next line. */
+void job_script_end(void)
+{
+    struct process process;
+    sigset_t warnings = list_warnings();
+    if (!job_script_waits())
+        return;
+    fflush(NULL);
+    sigprocmask(SIG_BLOCK, &warnings, NULL);
+    if (!is_in_background && kill(script_pid, SIGTERM) == 0) {
+        child_signal(&tracer, SIGKILL);
+        for (double end_s = clock_now_s() + exit_limit_s;
+             process_read(script_pid, &process) && clock_now_s() < end_s;)
+            sleep_s(look_s);
+    }
+    if (kill(-script_pid, SIGKILL) != 0 && errno == ESRCH && process_read(script_pid, &process))
+        kill(script_pid, SIGKILL);
+}
