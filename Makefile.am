@@ -48,7 +48,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/spawn.md \
 	doc/developers/sum.md \
 	doc/developers/supervisor-states.svg \
-	doc/developers/supervisor.md doc/developers/takeover.md \
+	doc/developers/supervisor.md doc/developers/takeover.md doc/developers/jobs.md \
 	doc/developers/world.md \
 	doc/users/adopt.md \
 	doc/users/bench.md \

@@ -1,12 +1,15 @@
 # slurm_tests: jobs of a real Slurm on the lab's hosts, shell scripts tests/slurm/NAME.slurm, run by
 # `make check-slurm'. They need root and Debian's slurm-wlm and munge, and skip elsewhere.
 # slurm_quick_tests: the shortest of them, by `make check-slurm-quick' alone.
-slurm_quick_tests = tests/slurm/quick.slurm
+slurm_quick_tests = tests/slurm/quick.slurm tests/slurm/job_script.slurm
 # The longest come first, since several run at once.
 slurm_tests = \
 	tests/slurm/grow.slurm \
 	tests/slurm/trainers.slurm \
 	tests/slurm/script.slurm \
+	tests/slurm/job_strikes.slurm \
+	tests/slurm/job_spares.slurm \
+	tests/slurm/job_limits.slurm \
 	tests/slurm/script_grow.slurm \
 	tests/slurm/preempted_torch.slurm \
 	tests/slurm/grow_limit.slurm \

@@ -14,7 +14,7 @@ echo 1 >"$CUES/slow"
 submit job -N 3 --ntasks-per-node=1 -c 2 --no-kill --requeue --open-mode=append <<END
 cd '$outputs/job'
 export PYTHON_EXEC='$python' PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 CUES='$CUES' STEPS=$STEPS GLOO_SOCKET_IFNAME=eth0
-exec onward torchrun --task job --requeue --nnodes 2 --nproc-per-node 1 '$script'
+exec onward torchrun --task job --requeue --wait 300 --nnodes 2 --nproc-per-node 1 '$script'
 END
 trains() { await 600 status_is job ".state == \"running\" and .step > $1 + 3"; }
 
@@ -42,7 +42,6 @@ await 120 status_is job ".checkpoint_step == $waiting_at"
 ! on n0 'pgrep -f "onward-rank/.*train.py"' || fail "a script runs on the crowded host"
 rm "$CUES/slow"
 "$slurm" boot n2
-# Slurm remembers the preemption, and requeues the job once more after its end.
 await 900 status_is job '.state == "complete" and (.owned | not)'
 is_as_under_torchrun job "$work/job.log"
 nothing_runs n0 n2

@@ -17,7 +17,6 @@ exec onward run --task $task --requeue -- '$trial' --alloc --steps $steps --paus
 END
     await_step 60 "$task" 50
 }
-# Slurm itself puts one that it had preempted back once more when it ended: it is complete then
 ends_equal() {
     release_end
     job_ends 150 "$job" COMPLETED 0:0

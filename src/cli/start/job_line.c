@@ -9,6 +9,7 @@
 #include "base/say.h"
 #include "cli/start/line_entry.h"
 #include "cli/start/same_inputs.h"
+#include "cli/start/script_start.h"
 #include "host/keeper/channel.h"
 #include "host/keeper/succession.h"
 #include "launch/batch/batch.h"
@@ -179,7 +180,8 @@ static bool choose(struct search *search, struct candidate *best)
     for (size_t i = 0; i < json_array_size(entries) && !(best->entry && best->distance == 0); i++) {
         if (!weigh(search, json_array_get(entries, i), &next))
             continue;
-        bool is_nearer = (!best->entry || next.distance < best->distance) && !(next.is_complete && is_behind(search, entries, i));
+        bool is_nearer = (!best->entry || next.distance < best->distance) &&
+                         !(next.is_complete && is_behind(search, entries, i));
         json_decref(is_nearer ? best->words : next.words);
         *best = is_nearer ? next : *best;
     }
@@ -193,12 +195,14 @@ static void tell_words(const char *task, const json_t *was, const json_t *is, co
     for (size_t i = 0; i < json_array_size(words); i++) {
         const json_t *word = json_array_get(words, i);
         const char *text = json_string_value(word);
+        const char *before = i > 0 ? json_string_value(json_array_get(words, i - 1)) : "";
+        const char *option = *before == '-' ? before : "", *blank = *option ? " " : "";
         if (!json_equal(word, json_array_get(is, i)))
-            say("task %s keeps %.300s in place of %.300s: later commands find its files under the "
-                "old name",
-                task, text, json_string_value(json_array_get(is, i)));
+            say("task %s keeps %.40s%s%.300s in place of %.300s: later commands find its files "
+                "under the old name",
+                task, option, blank, text, json_string_value(json_array_get(is, i)));
         else if (!json_equal(word, json_array_get(was, i)))
-            say("task %s gets %.300s in place of %.300s", task, text,
+            say("task %s gets %.40s%s%.300s in place of %.300s", task, option, blank, text,
                 json_string_value(json_array_get(was, i)));
     }
 }
@@ -358,7 +362,8 @@ static int decide(struct search *search, bool again, struct error *error)
         return error_set(error, ONWARD_ERR_MEMORY, "out of memory");
     search->typed = json_deep_copy(json_object_get(search->own, "words"));
     if (again) {
-        move_to_nodes(search);
+        if (!script_start_has_job_step(search->record)) /* A job step has a record of its nodes. */
+            move_to_nodes(search);
         return ONWARD_OK;
     }
     use_labels(search);

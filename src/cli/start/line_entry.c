@@ -67,13 +67,15 @@ static json_t *sum_up(const char *text)
 static void add_variables(json_t *entry, const struct task_record *record)
 {
     static const char *const passing[] = {"ADDR", "PORT", "HOST", "NODE", "RDZV", "JOB", NULL};
+    static const char *const secrets[] = {"KEY", "TOKEN", "SECRET", "PASS", "AUTH", "CRED", NULL};
     struct line_origin origin = read_origin(entry);
     json_t *sums = json_pack("{s:i}", "-n", (int)record->workers), *stamped = json_object();
     char name[128];
     for (char **each = environ; *each; each++) {
         size_t length = strcspn(*each, "=");
         snprintf(name, sizeof name, "%.*s", (int)length, *each);
-        if (!environment_is_shared(*each) || contains_any(name, passing))
+        if (!environment_is_shared(*each) || contains_any(name, passing) ||
+            contains_any(name, secrets))
             continue;
         if (line_has_stamp(&origin, *each + length))
             json_object_set_new(stamped, name, encode(*each + length + 1));

@@ -23,7 +23,7 @@ enum { MOST_FILES = 10000, MOST_DEPTH = 2 };
 
 static const char budget_file[] = "requeues.json";
 /* A task that has less time before the warning would only start and stop. */
-static const double least_run_s = 20, others_limit_s = 120, look_s = 0.1;
+static const double least_run_s = 20, others_limit_s = 120, kill_limit_s = 30, look_s = 0.1;
 
 static const struct job_line *line;
 static double begin_s;
@@ -201,7 +201,7 @@ static void requeue(const struct batch_system *batch, const struct supervise_res
         return;
     }
     if (*line->book.path && !job_book_claim(&line->book, "requeue.")) {
-        sleep_s(others_limit_s / 4); /* Another line requeues the job, and then ends this one. */
+        sleep_s(kill_limit_s); /* Another line requeues the job, and then ends this one. */
         return;
     }
     batch->requeue();
@@ -250,8 +250,11 @@ void next_job_forgo(const struct launch_options *options, const struct rundir *r
         job_book_release(&line->book, strrchr(rundir_path(rundir), '/') + 1);
     if (!options->requeue || !job_script_waits())
         return;
-    if (result->exit_code == 0 && job_script_is_held()) {
-        next_job_ask(rundir, result); /* The signal would end the script before its last line. */
+    const struct batch_system *batch = batch_now();
+    if (result->exit_code == 0 &&
+        (job_script_is_held() || (result->signal && batch->find_preemption &&
+                                  batch->find_preemption() != PREEMPTION_NONE))) {
+        next_job_ask(rundir, result); /* The script's last lines would not run, or run twice. */
     } else if (result->exit_code == 0 && pays_requeue(rundir)) {
         say("job %s was preempted, so Slurm requeues it once more: the script's next lines run "
             "then",
@@ -269,8 +272,12 @@ void next_job_follow(const struct launch_options *options, int exit_code)
 
 void next_job_leave(void)
 {
+    struct batch_job job;
     if (ends_script && job_script_waits())
         say("the job script ends here, so that its next line does not run in this allocation");
     if (ends_script)
         job_script_end();
+    if (ends_script && batch_now() && batch_now()->find_job(&job) && job.is_in_step &&
+        !job.is_interactive)
+        sleep_s(kill_limit_s); /* The script waits for the step until the batch system ends both. */
 }

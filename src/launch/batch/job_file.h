@@ -20,8 +20,9 @@ struct batch_job {
     double begin_s;                            /* of this allocation, in seconds since 1970 */
     int script_pid;                            /* the job script's process, if on this host */
     bool is_interactive;                       /* The job has no script. */
-    bool has_copies;                           /* A launcher has started this line several times, */
-    int copy;                                  /* and this is one of them, counted from 0. */
+    bool is_in_step; /* The script has started this process through the system's launcher. */
+    bool has_copies; /* A launcher has started this line several times, */
+    int copy;        /* and this is one of them, counted from 0. */
 };
 
 /* Writes the job to file_name in the run directory. A failure is only printed, because it merely

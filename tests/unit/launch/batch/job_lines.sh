@@ -68,6 +68,20 @@ touch stop.a2
 allocate 7 0; ran 'a 1,a 2'
 allocate 7 1; ran 'a 2,a 3'; says 'task work-7-2 goes on'; says 'work-7-3 is new, and begins at step 0'
 
+# Parallel lines come in another order. The second one runs on when the first is stopped, and must be stopped too.
+stand_in slow <<'END'
+echo "$SEED $ONWARD_TASK" >>"$STORY/runs"; [ -e "$STORY/hurry" ] || exec sleep 30
+END
+story parallel <<END
+[ -e hurry ] && order='2 1' || order='1 2'
+for seed in \$order; do SEED=\$seed onward mpirun --requeue -n 1 slow & until grep -q "^\$seed" runs; do sleep 0.1; done; done
+[ -e hurry ] || kill -TERM \$!
+wait; echo after >>runs
+END
+allocate 7 0; ran '1 slow-7,2 slow-7-2'; requeued 1; says 'task slow-7 stopped'
+touch hurry
+allocate 7 1; ran '2 slow-7-2,1 slow-7,after'
+
 story dated <<END
 out=run-\$(date +%s%N); mkdir \$out; echo \$out >>folders; cd \$out
 $line a --out "\$PWD/x"
@@ -75,7 +89,7 @@ $line b --in "\$PWD/x"
 END
 touch stop.a
 allocate 7 0
-allocate 7 1; old=$PWD/$(head -n 1 folders); ran "a --out $old/x,b --in $old/x"; says "keeps $old/x in place of"
+allocate 7 1; old=$PWD/$(head -n 1 folders); ran "a --out $old/x,b --in $old/x"; says "keeps --out $old/x in place of"
 
 story changing <<END
 $line a --seed \$\$

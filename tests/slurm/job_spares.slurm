@@ -1,0 +1,41 @@
+#!/bin/sh
+# Jobs with a spare node. The script's node is lost, and the script's last command still runs, once. A job without --no-kill
+# is warned. So is one with srun before onward, which goes back into the queue before Slurm kills its step.
+# shellcheck source=tests/slurm/lib.sh
+. "${srcdir:-.}/tests/slurm/lib.sh"
+# shellcheck source=tests/mpi/lib/torchrun.sh
+. "$srcdir/tests/mpi/lib/torchrun.sh"
+export SLURM_MORE=KillWait=30 STEPS=40
+start_slurm 3
+under_torchrun
+
+lose() { # NAME NODE DIRECTIVE PREFIX
+    mkdir "$outputs/$1"
+    echo 1 >"$CUES/slow"
+    submit "$1" -N 3 --ntasks-per-node=1 -c 2 --open-mode=append <<END
+$3
+cd '$outputs/$1'
+export PYTHON_EXEC='$python' PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 CUES='$CUES' STEPS=$STEPS GLOO_SOCKET_IFNAME=eth0
+$4 onward torchrun --requeue --nnodes 2 --nproc-per-node 1 '$script'
+echo "last \$?" >>trace
+END
+    await_step 300 "train-$job" 5
+    "$lab" crash "$2"
+    await 120 node_is "$2" down
+    rm "$CUES/slow"
+    await 300 is_pending "$job"
+    "$slurm" boot "$2"
+    at_once "$job"
+    job_ends 300 "$job" COMPLETED 0:0
+    [ "$(cat "$outputs/$1/trace")" = 'last 0' ] || fail "$1: the last command: $(cat "$outputs/$1/trace")"
+    for file in log.0 log.1; do cmp "$outputs/plain/$file" "$outputs/$1/$file" || fail "$1: $file differs"; done
+}
+
+lose script n0 '#SBATCH --no-kill' ''
+grep -q 'the line is passed over' "$work/script.log" || fail "the successor has not completed the line"
+! grep 'warning.*no-kill' "$work/script.log" || fail "a needless warning"
+lose killed n1 '' ''
+grep -q "warning: the job script has no .#SBATCH --no-kill" "$work/killed.log" || fail "no warning"
+lose behind n1 '#SBATCH --no-kill' srun
+grep -q 'warning: Slurm kills this srun' "$work/behind.log" || fail "no warning of srun"
+nothing_runs
