@@ -160,12 +160,16 @@ static bool is_worth_it(const struct rundir *rundir, const struct supervise_resu
 
 /* ---- at the end ---- */
 
+/* A line that asks for the next allocation has noted this one before. */
 static bool runs(struct rundir *rundir)
 {
-    struct run_status status;
     bool is_owned = false;
-    return rundir && rundir_is_owned(rundir, &is_owned, NULL) == ONWARD_OK && is_owned &&
-           (rundir_read_status(rundir, &status, NULL) != ONWARD_OK || status.exit_code < 0);
+    if (rundir_is_owned(rundir, &is_owned, NULL) != ONWARD_OK || !is_owned)
+        return false;
+    json_t *stored = run_file_load(rundir_path(rundir), budget_file);
+    bool has_ended = !strcmp(event_text(stored, "allocation"), line->book.allocation);
+    json_decref(stored);
+    return !has_ended;
 }
 
 /* The end of the job would leave parallel lines no time to save. */
@@ -221,6 +225,7 @@ void next_job_ask(const struct rundir *rundir, const struct supervise_result *re
     json_t *stored = load_budget(rundir);
     bool is_worth = result->exit_code == 0 || is_worth_it(rundir, result, stored);
     ends_script = true;
+    json_object_set_new(stored, "allocation", json_string(line->book.allocation));
     if (run_file_save(rundir_path(rundir), budget_file, json_incref(stored), &error) != ONWARD_OK)
         say("warning: this allocation is not counted: %s", error.text);
     stop_other_lines(&line->book, rundir);

@@ -56,26 +56,29 @@ static sigset_t list_warnings(void)
     return warnings;
 }
 
-/* Writes a byte to the socket once the script is traced, and another one once it is held. The kernel
- * delivers the held signal when this process ends. */
+/* Writes a byte to the socket once the script is traced, and another one once it is held. This
+ * process may be killed at any moment. The kernel then delivers the script's signal, but only if no
+ * wait has taken it: hence WNOWAIT. */
 _Noreturn static void trace(pid_t launcher, int socket)
 {
     sigset_t all, warnings = list_warnings();
-    int status;
+    siginfo_t stop;
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, NULL);
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != launcher ||
         ptrace(PTRACE_SEIZE, script_pid, NULL, NULL) != 0 || write(socket, "t", 1) != 1)
         _exit(1);
-    while (waitpid(script_pid, &status, __WALL) == script_pid && WIFSTOPPED(status)) {
-        int number = WSTOPSIG(status);
-        if (status >> 16 == PTRACE_EVENT_STOP) { /* The job is suspended, or resumed. */
+    while (waitid(P_PID, (id_t)script_pid, &stop, WEXITED | WSTOPPED | WNOWAIT | __WALL) == 0 &&
+           stop.si_code == CLD_TRAPPED) {
+        int number = stop.si_status & 0xff;
+        if (stop.si_status >> 8 == PTRACE_EVENT_STOP) /* The job is suspended, or resumed. */
             ptrace(number == SIGTRAP ? PTRACE_CONT : PTRACE_LISTEN, script_pid, NULL, NULL);
-        } else if (!sigismember(&warnings, number)) {
+        else if (!sigismember(&warnings, number))
             ptrace(PTRACE_CONT, script_pid, NULL, (void *)(intptr_t)number);
-        } else if (write(socket, "h", 1) != 1 || kill(launcher, number) != 0) {
+        else if (write(socket, "h", 1) == 1 && kill(launcher, number) == 0)
+            pause();
+        else
             break;
-        }
     }
     _exit(0);
 }

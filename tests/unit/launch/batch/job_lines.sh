@@ -82,6 +82,14 @@ allocate 7 0; ran '1 slow-7,2 slow-7-2'; requeued 1; says 'task slow-7 stopped'
 touch hurry
 allocate 7 1; ran '2 slow-7-2,1 slow-7,after'
 
+# The shell hears of each line's end, although the process that traces it ends at the same moment. It can be suspended too.
+story background <<END
+for turn in 1 2 3 4 5 6 7 8; do onward mpirun --requeue -n 1 true & wait; done
+onward mpirun --requeue -n 1 sh -c 'kill -STOP \$0; sleep 0.3; kill -CONT \$0' \$\$
+echo after >>runs
+END
+allocate 7 0; ran after
+
 story dated <<END
 out=run-\$(date +%s%N); mkdir \$out; echo \$out >>folders; cd \$out
 $line a --out "\$PWD/x"
