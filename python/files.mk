@@ -73,6 +73,7 @@ python_files = \
 	python/onward/_script/files/sqlite_changes.py \
 	python/onward/_script/files/sqlite_log.py \
 	python/onward/_script/files/temporary.py \
+	python/onward/_script/graphs.py \
 	python/onward/_script/heads.py \
 	python/onward/_script/job_step.py \
 	python/onward/_script/launchers.py \
@@ -83,6 +84,7 @@ python_files = \
 	python/onward/_script/output.py \
 	python/onward/_script/place.py \
 	python/onward/_script/preload.py \
+	python/onward/_script/refusals.py \
 	python/onward/_script/restoring.py \
 	python/onward/_script/rewriting.py \
 	python/onward/_script/saving.py \

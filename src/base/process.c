@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
+enum { EXITING = 0x4 }; /* the kernel's PF_EXITING */
 enum { STAT_BYTES = 512, STATUS_BYTES = 16384 };
 
 size_t process_read_file(pid_t pid, const char *name, char *bytes, size_t room)
@@ -64,7 +66,6 @@ int process_look_for_stop(struct stop_watch *watch, pid_t pid)
 
 int process_killed_status(pid_t pid)
 {
-    enum { EXITING = 0x4 }; /* the kernel's PF_EXITING */
     char text[4 * STAT_BYTES];
     unsigned flags;
     process_read_file(pid, "stat", text, sizeof text);
@@ -74,6 +75,66 @@ int process_killed_status(pid_t pid)
         return 0;
     int status = (int)strtol(exit_code, NULL, 10);
     return WIFSIGNALED(status) ? status : 0;
+}
+
+uint64_t process_ticks_now(void)
+{
+    struct timespec now = {0};
+    uint64_t ticks_per_s = (uint64_t)sysconf(_SC_CLK_TCK);
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return (uint64_t)now.tv_sec * ticks_per_s + (uint64_t)now.tv_nsec * ticks_per_s / 1000000000;
+}
+
+/* A program may end its first thread, and go on in the others. */
+static bool has_living_thread(pid_t pid)
+{
+    char path[64], text[STAT_BYTES];
+    const struct dirent *entry;
+    unsigned flags = EXITING;
+    snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
+    DIR *threads = opendir(path);
+    while (threads && (flags & EXITING) && (entry = readdir(threads)) != NULL) {
+        process_read_file(atoi(entry->d_name), "stat", text, sizeof text);
+        const char *at = strrchr(text, ')');
+        if (at && sscanf(at + 1, " %*s %*s %*s %*s %*s %*s %u", &flags) != 1)
+            flags = EXITING;
+    }
+    if (threads)
+        closedir(threads);
+    return !(flags & EXITING);
+}
+
+/* A process shows as a zombie once its first thread has ended. Its last thread frees the memory. */
+static bool is_dying(pid_t pid, uint64_t since_ticks)
+{
+    char text[STATUS_BYTES], state;
+    unsigned flags, user;
+    long threads;
+    unsigned long long start_ticks;
+    process_read_file(pid, "stat", text, sizeof text);
+    const char *at = strrchr(text, ')');
+    if (!at ||
+        sscanf(at + 1,
+               " %c %*s %*s %*s %*s %*s %u %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %ld %*s %llu",
+               &state, &flags, &threads, &start_ticks) != 4 ||
+        !(flags & EXITING) || (state == 'Z' && threads < 2) || start_ticks < since_ticks)
+        return false;
+    process_read_file(pid, "status", text, sizeof text);
+    at = strstr(text, "\nUid:");
+    return at && sscanf(at, " Uid: %u", &user) == 1 && user == getuid() &&
+           (state != 'Z' || !has_living_thread(pid));
+}
+
+bool process_is_any_dying(uint64_t since_ticks)
+{
+    const struct dirent *entry;
+    bool is_found = false;
+    DIR *table = opendir("/proc");
+    while (table && !is_found && (entry = readdir(table)) != NULL)
+        is_found = atoi(entry->d_name) > 0 && is_dying(atoi(entry->d_name), since_ticks);
+    if (table)
+        closedir(table);
+    return is_found;
 }
 
 bool process_is_called(pid_t pid, const char *program)

@@ -28,6 +28,12 @@ int process_look_for_stop(struct stop_watch *watch, pid_t pid);
  * freeing its memory. Returns 0 for any other process. */
 int process_killed_status(pid_t pid);
 
+/* Returns the present time in the clock ticks that a process's start is noted in. */
+uint64_t process_ticks_now(void);
+/* Returns whether a process of this user has begun to exit, and has not yet released all that it
+ * holds. Only processes count that were started after `since_ticks`. */
+bool process_is_any_dying(uint64_t since_ticks);
+
 /* Returns whether the process runs `program`, a name of 1 to 15 bytes without a path. */
 bool process_is_called(pid_t pid, const char *program);
 

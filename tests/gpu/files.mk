@@ -9,6 +9,7 @@ gpu_tests = \
 gpu_more_tests = \
 	tests/gpu/sharded.mpi \
 	tests/gpu/script.mpi \
+	tests/gpu/habits.mpi \
 	tests/gpu/kernels.mpi \
 	tests/gpu/narrow.mpi \
 	tests/gpu/sick.mpi \
@@ -42,6 +43,7 @@ EXTRA_DIST += $(gpu_more_tests) \
 	tests/gpu/programs/control_device.py \
 	tests/gpu/programs/ddp.py \
 	tests/gpu/programs/field.c \
+	tests/gpu/programs/habits.py \
 	tests/gpu/programs/lightning_fit.py \
 	tests/gpu/programs/lora.py \
 	tests/gpu/programs/losses.py \

@@ -1,6 +1,7 @@
 """Puts together the parts that need PyTorch, once the script has imported it."""
 from typing import Any
 
+from . import refusals
 from .check.fingerprints import Collector
 from .data.iterators import Iterators
 from .place import Place
@@ -22,6 +23,7 @@ def begin(start: Any, where: Place) -> Steps:
     if start.manifest and start.manifest["format"] > FORMAT:
         raise SystemExit(f"onward: the saved state has format {start.manifest['format']}; expected at most "
                          f"{FORMAT}")
+    refusals.install()
     collector, transfer = Collector(), Transfer(start)
     iterators = Iterators(collector.note_batch, collector.note_indices, tell, start.show_life,
                           start.name_unsaved)

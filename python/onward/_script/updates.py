@@ -9,6 +9,7 @@ import torch
 
 from .._torch import torch_private
 from . import place, rewriting
+from .graphs import Graphs
 from .place import Place
 from .state import is_of_onward, running_frames
 
@@ -37,6 +38,7 @@ class Updates:
         self._seen_sites: Set[str] = set()  # of the innermost loops around gradients
         self._unfollowed: Optional[List[Any]] = None  # the frames in such loops at the last look
         self._looks_left = 0
+        self._graphs = Graphs(lambda: self.before_update())
         self._hook()
 
     def weights(self) -> List[Any]:
@@ -62,6 +64,8 @@ class Updates:
 
     def _note_update(self, optimizer: Any, *_: Any) -> None:
         if place.is_on():
+            if self._graphs.captured is not None:
+                return self._graphs.defer(lambda: self._note_update(optimizer), is_update=True)
             self.before_update()
             if not self._place.shows_gradients:
                 self._look_for_loops()
@@ -71,6 +75,10 @@ class Updates:
         self._place.has_update = True
 
     def _note_gradient(self, loss: Any) -> None:
+        if self._graphs.captured is not None:
+            first = loss[0] if isinstance(loss, (list, tuple)) and loss else loss
+            kept = first.detach() if isinstance(first, torch.Tensor) and first.numel() == 1 else None
+            return self._graphs.defer(lambda: self._note_gradient(kept), is_update=False)
         self._look_for_loops()
         self._gradients += 1
         self._note_loss(loss)

@@ -271,9 +271,10 @@ def without_overrides() -> Iterator[None]:
 
 
 def guard_driver(refuse: Callable[[], int]) -> Callable[[], None]:
-    """Calls `refuse` in place of CUDA's driver, until the result is called. NVML may still count the GPUs."""
+    """Calls `refuse` in place of CUDA's driver, until the result is called. NVML or AMD SMI may count GPUs."""
     def count_gpus() -> int:
-        count: int = getattr(torch.cuda, "_device_count_nvml", lambda: -1)()
+        name = "_device_count_amdsmi" if torch.version.hip else "_device_count_nvml"
+        count: int = getattr(torch.cuda, name, lambda: -1)()
         return count if count >= 0 else refuse()
 
     names = vars(torch._C)

@@ -27,6 +27,16 @@ def has_storage(tensor: Any) -> bool:
         not (tensor.is_meta or tensor.is_quantized or tensor.is_nested or torch.nn.parameter.is_lazy(tensor))
 
 
+def is_overwritten(value: Any) -> bool:
+    """torch.compile with CUDA graphs takes back the memory of earlier outputs, which nobody can read then."""
+    try:
+        if issubclass(type(value), torch.Tensor):
+            value.untyped_storage().data_ptr()
+    except Exception as error:
+        return "overwritten" in str(error)
+    return False
+
+
 def geometry(tensor: Any) -> Optional[Geometry]:
     if not has_storage(tensor):
         return None

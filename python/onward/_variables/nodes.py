@@ -117,6 +117,8 @@ class Nodes:
             variable, []) if path else []
 
     def _name(self, value: Any, why: str = CHANGES, name: str = "") -> Any:
+        if memory.is_overwritten(value):
+            return KEEP
         self._gaps += 1
         if self._is_light:
             return KEEP
@@ -502,6 +504,7 @@ class Nodes:
         if known:
             return ["base", self.path(known[1])] if known[0] == "base" else known
         size = storage.nbytes()
+        storage.data_ptr()  # This raises if the bytes cannot be read, which the snapshot would find too late.
         if self._is_complete and size and not storage.resizable() and storage.device.type == "cpu":
             span = storage.data_ptr(), size
             array = self._old_arrays.find(span[0], sum(span))  # torch.from_numpy() shares the memory.

@@ -56,6 +56,11 @@ static void record_of_host(struct supervisor *s, const struct supervisor_event *
         host->has_answer = true;
         host->heard_s = s->now_s;
         break;
+    case SUPERVISOR_HOST_DELAYED:
+        if (host->state == HOST_SWEEPING || host->state == HOST_PARTING ||
+            host->state == HOST_REACHING)
+            host->since_s = s->now_s;
+        break;
     case SUPERVISOR_HOST_FAILED:
         host->has_failed = true;
         host->is_unknown = event->flag;
@@ -167,6 +172,7 @@ static void record(struct supervisor *s, const struct supervisor_event *event)
     case SUPERVISOR_HOST_INHERITED:
     case SUPERVISOR_HOST_WANTED:
     case SUPERVISOR_HOST_HEARD:
+    case SUPERVISOR_HOST_DELAYED:
     case SUPERVISOR_HOST_ANSWERED:
     case SUPERVISOR_HOST_FAILED:
     case SUPERVISOR_DAEMON_LOST:

@@ -170,12 +170,13 @@ enum supervisor_event_type {
     SUPERVISOR_HOST_WANTED,    /* host: the operator asks for it, and is told if it fails */
     SUPERVISOR_HOST_INHERITED, /* host, count: its share, flag: it is probably dead */
     SUPERVISOR_HOST_HEARD,     /* host: its keeper is alive */
-    SUPERVISOR_HOST_ANSWERED,  /* host: the newest order is done. count: its programs */
-    SUPERVISOR_HOST_FAILED,    /* host: its link is closed, or it is unfit. flag: unknown name */
-    SUPERVISOR_DAEMON_LOST,    /* host: mpirun has lost its daemon there, and a sweep is ordered */
-    SUPERVISOR_HOST_PROGRAMS,  /* host, count: its ready programs, relays: the standby's relays */
-    SUPERVISOR_PROGRESS,       /* progress */
-    SUPERVISOR_OUTCOME,        /* outcome; linger_s: how long news of a signal may still take */
+    SUPERVISOR_HOST_DELAYED,  /* host: its keeper waits for dying processes, and bounds that wait */
+    SUPERVISOR_HOST_ANSWERED, /* host: the newest order is done. count: its programs */
+    SUPERVISOR_HOST_FAILED,   /* host: its link is closed, or it is unfit. flag: unknown name */
+    SUPERVISOR_DAEMON_LOST,   /* host: mpirun has lost its daemon there, and a sweep is ordered */
+    SUPERVISOR_HOST_PROGRAMS, /* host, count: its ready programs, relays: the standby's relays */
+    SUPERVISOR_PROGRESS,      /* progress */
+    SUPERVISOR_OUTCOME,       /* outcome; linger_s: how long news of a signal may still take */
     SUPERVISOR_MPIRUN_EXITED,
     SUPERVISOR_STANDBY_FAILED,
     SUPERVISOR_AFTERMATH, /* aftermath */

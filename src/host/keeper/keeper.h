@@ -62,6 +62,7 @@ struct keeper {
     struct activity_meter activity;
     struct leftover_choice task; /* the task's processes on this host */
     const char *local_directory;
+    uint64_t dying_since_ticks; /* A sweep waits for dying processes that were started later. */
     char run_directory[PATH_MAX];
     double detect_s, beat_s;
     double tidy_s;  /* when to remove the files of the processes that a sweep killed; 0: never */

@@ -17,6 +17,7 @@
 
 #include "base/keeper_call.h"
 #include "base/match.h"
+#include "base/process.h"
 #include "base/process/child.h"
 #include "base/say.h"
 #include "host/keeper/daemon_agent.h"
@@ -197,6 +198,7 @@ static bool read_arguments(struct keeper *keeper, int argc, char **argv)
     const char *slash = keeper->task.mark ? strchr(keeper->task.mark, '/') : NULL;
     keeper->token = slash ? slash + 1 : NULL;
     keeper->local_directory = argv[1];
+    keeper->dying_since_ticks = process_ticks_now();
     keeper->is_local = argc == 4;
     keeper->detect_s = keeper->orphan.election.detect_s = strtod(argv[2], NULL);
     int length = snprintf(keeper->run_directory, sizeof keeper->run_directory, "%s/%s",

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/keeper_call.h"
 #include "base/match.h"
+#include "base/memory.h"
 #include "base/process.h"
 #include "base/process/child.h"
 #include "host/clean.h"
@@ -29,6 +30,8 @@ static const double kill_limit_s = 3, slice_s = 0.05, facts_look_s = 0.0005;
 static const double tidy_after_s = 1;
 /* A program that knows of the task's end gets so long to exit by itself. */
 static const double exit_grace_s = 4;
+static const double dying_limit_s = 60, dying_s_per_gb = 0.25, dying_warning_s = 10,
+                    dying_look_s = 0.01;
 
 static json_int_t number(const json_t *order, const char *key)
 {
@@ -70,6 +73,46 @@ static bool kill_all(struct keeper *keeper, int64_t spared, bool searches, int64
         keeper_beat(keeper);
     } while (clock_now_s() < deadline_s);
     return false;
+}
+
+static void send_warning(void *context, const char *text)
+{
+    struct keeper *keeper = context;
+    channel_send(&keeper->channel,
+                 json_pack("{s:o}", "warning", channel_encode(text, strlen(text))));
+}
+
+/* A process needs about 0.1 s for each GB that it has pinned, and holds its GPU until then. New
+ * ranks would find that GPU full. Such a process is no longer known as a part of the task, and may
+ * be the child of the launcher or of a batch system. Returns false if one is still left. */
+static bool await_dying(struct keeper *keeper)
+{
+    struct memory_use use = memory_look("", 0);
+    double used_gb = use.limit_bytes > use.available_bytes
+                         ? (double)(use.limit_bytes - use.available_bytes) / 1e9
+                         : 0;
+    double begin_s = clock_now_s(), told_s = begin_s;
+    for (bool has_warned = false; process_is_any_dying(keeper->dying_since_ticks);
+         sleep_s(dying_look_s)) {
+        double now_s = clock_now_s();
+        keeper_beat(keeper);
+        if (now_s < told_s + 1)
+            continue;
+        channel_receive(&keeper->channel);
+        if (keeper->channel.is_closed ||
+            now_s > begin_s + dying_limit_s + dying_s_per_gb * used_gb) {
+            keeper->dying_since_ticks =
+                process_ticks_now(); /* The next sweep does not wait again. */
+            return false;
+        }
+        channel_send(&keeper->channel, json_pack("{s:b}", "dying", true));
+        if (!has_warned && now_s > begin_s + dying_warning_s)
+            send_warning(keeper,
+                         "a host waits for killed processes, which are still freeing their memory");
+        has_warned = now_s > begin_s + dying_warning_s;
+        told_s = now_s;
+    }
+    return true;
 }
 
 void orders_tidy(struct keeper *keeper)
@@ -139,6 +182,7 @@ static void sweep(struct keeper *keeper, const json_t *order)
     keeper->beat_s = 0; /* The launcher may suspect that this host has crashed. */
     keeper_beat(keeper);
     bool is_clean = kill_all(keeper, spared, is_first, before);
+    bool have_died = await_dying(keeper);
     keeper->tidy_s = clock_now_s() + tidy_after_s;
     if (is_first) {
         orders_tidy(keeper);
@@ -155,7 +199,7 @@ static void sweep(struct keeper *keeper, const json_t *order)
     if (keeper->programs)
         json_object_set_new(facts, "programs",
                             json_integer(programs_count(keeper->programs).running));
-    answer(keeper, order, facts, is_clean);
+    answer(keeper, order, facts, is_clean && have_died);
 }
 
 void orders_end_mpirun(struct keeper *keeper)
@@ -183,7 +227,8 @@ static void part(struct keeper *keeper, const json_t *order)
     programs_close(keeper->programs, exit_grace_s);
     keeper->programs = NULL;
     keeper->preloader.pid = 0;
-    bool is_clean = kill_all(keeper, 0, true, number(order, "before"));
+    bool is_clean = kill_all(keeper, 0, true, number(order, "before")) ||
+                    (await_dying(keeper) && kill_all(keeper, 0, true, number(order, "before")));
     if (is_clean &&
         rundir_open(keeper->task.base, keeper->task.task, NULL, &rundir, NULL) == ONWARD_OK)
         (json_is_true(json_object_get(order, "copies")) ? clean_copies : clean_snapshots)(
@@ -328,13 +373,6 @@ void orders_reap(struct keeper *keeper)
     }
     if (child_await(&keeper->preloader, 0))
         keeper->preloader = (struct child){.pid = 0};
-}
-
-static void send_warning(void *context, const char *text)
-{
-    struct keeper *keeper = context;
-    channel_send(&keeper->channel,
-                 json_pack("{s:o}", "warning", channel_encode(text, strlen(text))));
 }
 
 static void open_programs(struct keeper *keeper, const json_t *order)

@@ -167,6 +167,8 @@ static void take_message(void *context, uint32_t host, const json_t *message)
         task_warn(&s->task, warning);
     else if (json_object_get(message, "ready"))
         note_programs(s, host, message);
+    else if (json_object_get(message, "dying"))
+        tell_of_host(s, SUPERVISOR_HOST_DELAYED, host);
     else if (json_object_get(message, "activity"))
         monitor_note_activity(&s->monitor, (enum activity)event_number(message, "activity"));
     else if (json_object_get(message, "job_step"))

@@ -25,8 +25,18 @@ struct Record {
     const char *name;
 };
 
+// The captured work of all streams, in the order of the calls.
+struct CUgraph_st {
+    unsigned long long id;
+    std::vector<std::function<void()>> work;
+    std::vector<Access> accesses;
+};
+struct CUgraphExec_st : CUgraph_st {
+};
+
 struct CUstream_st {
     int device;
+    cudaGraph_t capture = nullptr;
     bool has_thread = false;
     long queued = 0, done = 0;
     std::deque<std::function<void()>> work;
@@ -38,6 +48,7 @@ struct CUevent_st {
     cudaStream_t stream = nullptr;
     long queued = 0;
     Clock clock;
+    cudaGraph_t capture = nullptr;
 };
 
 namespace
@@ -132,7 +143,7 @@ CUevent_st mark(cudaStream_t stream)
 {
     Lock lock(the.mutex);
     stream = find(stream);
-    return {stream, stream->queued, stream->clock};
+    return {stream, stream->queued, stream->clock, stream->capture};
 }
 
 bool has_passed(const CUevent_st &event)
@@ -142,6 +153,8 @@ bool has_passed(const CUevent_st &event)
 
 cudaError_t observe(const CUevent_st &event, bool waits)
 {
+    if (event.capture)
+        return cudaErrorStreamCaptureUnsupported;
     Lock lock(the.mutex);
     the.changed.wait(lock, [&] { return !waits || the.sticky || has_passed(event); });
     if (the.sticky)
@@ -228,13 +241,16 @@ void gpu::count(const char *name, long amount)
 bool gpu::is_idle(cudaStream_t stream)
 {
     Lock lock(the.mutex);
-    return find(stream)->done == find(stream)->queued;
+    return !find(stream)->capture && find(stream)->done == find(stream)->queued;
 }
 
 void gpu::note(cudaStream_t stream, const char *name, const std::vector<Access> &accesses)
 {
     Lock lock(the.mutex);
     stream = find(stream);
+    if (auto graph = stream->capture)
+        return (void)graph->accesses.insert(graph->accesses.end(), accesses.begin(),
+                                            accesses.end());
     join(stream->clock, the.host);
     for (auto other : the.streams) {
         auto &history = other->history;
@@ -262,6 +278,8 @@ void gpu::enqueue(cudaStream_t stream, std::function<void()> work)
 {
     Lock lock(the.mutex);
     stream = find(stream);
+    if (stream->capture)
+        return stream->capture->work.push_back(std::move(work));
     if (!stream->has_thread)
         std::thread(serve, stream).detach();
     stream->has_thread = true;
@@ -421,12 +439,15 @@ cudaError_t cudaFree(void *address)
 SIMPLE(cudaMemGetInfo, (size_t * left, size_t *total),
        *left = (*total = capacity()) - the.used[current])
 SIMPLE(cudaHostRegister, (void *address, size_t size, unsigned),
+       TRY(setting("GPU_DOUBLE_UNPINNED", 0) ? cudaErrorInvalidValue : cudaSuccess);
        (Lock(the.mutex), the.blocks[(char *)address] = {size, -1}))
 SIMPLE(cudaHostUnregister, (void *address), (Lock(the.mutex), the.blocks.erase((char *)address)))
 cudaError_t cudaHostAlloc(void **address, size_t size, unsigned)
 {
     IN_CONTEXT();
-    return cudaHostRegister(*address = valloc(size), size, 0);
+    Lock lock(the.mutex);
+    the.blocks[(char *)(*address = valloc(size))] = {size, -1};
+    return cudaSuccess;
 }
 SIMPLE(cudaFreeHost, (void *address), (cudaHostUnregister(address), free(address)))
 cudaError_t cudaPointerGetAttributes(cudaPointerAttributes *all, const void *address)
@@ -485,12 +506,26 @@ cudaError_t cudaStreamCreateWithFlags(cudaStream_t *stream, unsigned)
 }
 SIMPLE(cudaStreamDestroy, (cudaStream_t), )
 SIMPLE(cudaStreamGetPriority, (cudaStream_t, int *priority), *priority = 0)
-SIMPLE(cudaStreamIsCapturing, (cudaStream_t, cudaStreamCaptureStatus *is),
-       *is = cudaStreamCaptureStatusNone)
-SIMPLE(cudaStreamGetCaptureInfo,
-       (cudaStream_t, cudaStreamCaptureStatus *is, unsigned long long *, cudaGraph_t *,
-        const cudaGraphNode_t **, const cudaGraphEdgeData **, size_t *),
-       *is = cudaStreamCaptureStatusNone)
+cudaError_t cudaStreamGetCaptureInfo(cudaStream_t stream, cudaStreamCaptureStatus *is,
+                                     unsigned long long *id, cudaGraph_t *graph,
+                                     const cudaGraphNode_t **, const cudaGraphEdgeData **,
+                                     size_t *count)
+{
+    TRY(status());
+    cudaGraph_t capture = (Lock(the.mutex), find(stream)->capture);
+    *is = capture ? cudaStreamCaptureStatusActive : cudaStreamCaptureStatusNone;
+    if (id && capture)
+        *id = capture->id;
+    if (graph)
+        *graph = capture;
+    if (count)
+        *count = 0;
+    return cudaSuccess;
+}
+cudaError_t cudaStreamIsCapturing(cudaStream_t stream, cudaStreamCaptureStatus *is)
+{
+    return cudaStreamGetCaptureInfo(stream, is, nullptr, nullptr, nullptr, nullptr, nullptr);
+}
 cudaError_t cudaThreadExchangeStreamCaptureMode(cudaStreamCaptureMode *)
 {
     return cudaSuccess;
@@ -512,6 +547,10 @@ cudaError_t cudaStreamWaitEvent(cudaStream_t stream, cudaEvent_t event, unsigned
 {
     TRY(status());
     Lock lock(the.mutex);
+    if (event->capture) { // The stream joins the capture.
+        find(stream)->capture = event->capture;
+        return cudaSuccess;
+    }
     join(find(stream)->clock, event->clock);
     if (has_passed(*event))
         return cudaSuccess;
@@ -521,6 +560,43 @@ cudaError_t cudaStreamWaitEvent(cudaStream_t stream, cudaEvent_t event, unsigned
         Lock lock(the.mutex);
         the.changed.wait(lock, [&] { return has_passed(awaited); });
     });
+    return cudaSuccess;
+}
+
+// ---- graphs
+cudaError_t cudaStreamBeginCapture(cudaStream_t stream, cudaStreamCaptureMode)
+{
+    static unsigned long long last_id;
+    IN_CONTEXT();
+    TRY(size_t(stream) > 2 ? cudaSuccess : cudaErrorStreamCaptureUnsupported);
+    Lock lock(the.mutex);
+    stream->capture = new CUgraph_st{++last_id};
+    return cudaSuccess;
+}
+cudaError_t cudaStreamEndCapture(cudaStream_t stream, cudaGraph_t *graph)
+{
+    TRY(status());
+    Lock lock(the.mutex);
+    *graph = find(stream)->capture;
+    for (auto each : the.streams)
+        each->capture = each->capture == *graph ? nullptr : each->capture;
+    return *graph ? cudaSuccess : fail(cudaErrorIllegalState);
+}
+SIMPLE(cudaGraphGetNodes, (cudaGraph_t graph, cudaGraphNode_t *, size_t *count),
+       *count = graph->work.size())
+SIMPLE(cudaGraphInstantiate, (cudaGraphExec_t * ready, cudaGraph_t graph, unsigned long long),
+       *ready = new CUgraphExec_st{*graph})
+SIMPLE(cudaGraphInstantiateWithFlags,
+       (cudaGraphExec_t * ready, cudaGraph_t graph, unsigned long long),
+       *ready = new CUgraphExec_st{*graph})
+SIMPLE(cudaGraphDestroy, (cudaGraph_t graph), delete graph)
+SIMPLE(cudaGraphExecDestroy, (cudaGraphExec_t ready), delete ready)
+cudaError_t cudaGraphLaunch(cudaGraphExec_t ready, cudaStream_t stream)
+{
+    IN_CONTEXT();
+    note(stream, "a graph", ready->accesses);
+    for (auto &each : ready->work)
+        enqueue(stream, each);
     return cudaSuccess;
 }
 

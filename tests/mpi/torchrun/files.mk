@@ -8,10 +8,12 @@ mpi_tests += \
 	tests/mpi/torchrun/script_released.mpi \
 	tests/mpi/torchrun/script_room.mpi \
 	tests/mpi/torchrun/script_shards.mpi \
+	tests/mpi/torchrun/script_slow_death.mpi \
 	tests/mpi/torchrun/script_stop.mpi \
 	tests/mpi/torchrun/script_units.mpi \
 	tests/mpi/torchrun/script_witness.mpi
-EXTRA_DIST += tests/mpi/lib/room.sh tests/mpi/torchrun/large.py
+EXTRA_DIST += tests/mpi/lib/room.sh tests/mpi/torchrun/large.py tests/mpi/torchrun/slow_death.py \
+	tests/script/shapes_devices.py tests/script/test_devices.py
 EXTRA_DIST += tests/mpi/lib/torchrun.sh tests/mpi/torchrun/held_orders.c tests/mpi/torchrun/train.py \
 	tests/script/shapes_loops.py tests/script/test_loops.py tests/script/composer.py tests/script/test_generated.py \
 	tests/script/shapes_check.py tests/script/test_check.py \

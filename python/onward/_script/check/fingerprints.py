@@ -111,7 +111,7 @@ class Collector:
             self._leaves.update((id(each), weakref.ref(each)) for each in _leaves(loss))
         loss = getattr(loss, "_local_tensor", loss)
         if type(loss) is torch.Tensor and loss.numel() == 1 and loss.is_floating_point() and not loss.is_meta:
-            self._loss = loss.detach()
+            self._loss = loss.detach().clone()  # The next run of a CUDA graph takes its output's memory.
 
     def sum_weights(self) -> int:
         """Sums what the running step has updated. Adam's first update hides noise in the gradients, but its

@@ -22,8 +22,12 @@ def on_host() -> List[Any]:
 
 
 def everywhere() -> List[Any]:
-    has_gpu = torch.cuda.is_initialized()
-    return [*on_host(), torch.cuda.default_generators[torch.cuda.current_device()] if has_gpu else None]
+    """A script may use any GPU without making it the current one. Earlier releases saved only the current
+    one's generator, at index 3."""
+    if not torch.cuda.is_initialized():
+        return [*on_host(), None]
+    of_gpus = torch.cuda.default_generators
+    return [*on_host(), of_gpus[torch.cuda.current_device()], *of_gpus]
 
 
 def read(generators: List[Any]) -> List[Any]:

@@ -1,0 +1,63 @@
+"""Ordinary scripts on GPUs, with habits that onward has to follow: habits.py NOTES HABIT [dies]
+
+graph       replays forward, backward and the update from one CUDA graph, as in PyTorch's manual
+lazy_graph  captures that graph in the loop, after three steps
+numbered    names its GPU in each call, and never makes it the current one
+"""
+import os
+import signal
+import time
+
+import torch
+from torch import nn
+
+from common import double, has, report
+
+device = torch.device("cuda", 1 if has("numbered") else 0)
+torch.manual_seed(0)
+model = nn.Sequential(nn.Linear(16, 300), nn.Dropout(0.1 * has("numbered")), nn.Linear(300, 300), nn.Linear(300, 4))
+model.to(device)
+optimizer = torch.optim.SGD(model.parameters(), 0.01, 0.9)
+x = torch.ones(8, 16, device=device)
+
+
+def compute():
+    optimizer.zero_grad()
+    loss = (model(x) - x[:, :4]).square().mean()
+    loss.backward()
+    optimizer.step()
+    return loss.detach()
+
+
+class Graphed:
+    def __init__(self, warm_steps):
+        self.warm_steps, self.graph, self.loss = warm_steps, None, None
+
+    def capture(self):
+        self.graph = torch.cuda.CUDAGraph()
+        with torch.cuda.graph(self.graph):
+            self.loss = compute()
+
+    def __call__(self):
+        if self.warm_steps:
+            self.warm_steps -= 1
+            return compute()
+        if self.graph is None:
+            self.capture()
+        self.graph.replay()
+        return self.loss
+
+
+train = Graphed(3 * has("lazy_graph")) if has("graph") or has("lazy_graph") else compute
+if has("graph"):
+    for _ in range(3):
+        compute()
+    train.capture()
+total = 0.0
+for step in range(50):
+    x.copy_(torch.randn(8, 16))
+    total += train().item()
+    time.sleep(float(os.environ.get("PAUSE_S", 0)))
+    if has("dies") and step == 20 and os.environ["TORCHELASTIC_RESTART_COUNT"] == "0":
+        os.kill(os.getpid(), signal.SIGKILL)
+report(model, total=total, contexts=double.counts()["contexts"] if double else 0)
