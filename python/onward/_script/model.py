@@ -1,4 +1,5 @@
 """The trained model in a snapshot: where its tensors lie, and the files of those that never change."""
+import itertools
 import os
 import re
 from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
@@ -26,8 +27,10 @@ def _find_trained(capture: Capture, updated: Set[int]) -> List[Tuple[str, Any]]:
     modules = [(entry, value) for value, entry in capture.objects()
                if issubclass(type(value), torch.nn.Module) and "_modules" in vars(value)]
     inner = {id(child) for _, module in modules for child in module._modules.values()}
-    roots = [(entry, module, {id(each) for each in module.parameters() if each.requires_grad})
-             for entry, module in modules if id(module) not in inner]
+    outer = [(entry, module) for entry, module in modules if id(module) not in inner]
+    roots = [(entry, module, set(itertools.islice(  # The only model is compared with no other.
+        (id(each) for each in module.parameters() if each.requires_grad), 1 if len(outer) == 1 else None)))
+        for entry, module in outer]
     roots = [each for each in roots if each[2] & updated] or [each for each in roots if each[2]]
     found: List[Tuple[str, Any]] = []
     covered: Set[int] = set()

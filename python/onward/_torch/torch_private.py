@@ -271,7 +271,7 @@ def without_overrides() -> Iterator[None]:
 
 
 def guard_driver(refuse: Callable[[], int]) -> Callable[[], None]:
-    """Calls `refuse` in place of CUDA's driver, until the result is called. NVML or AMD SMI may count GPUs."""
+    """Calls `refuse` in place of CUDA's driver, until the result is called. NVML and AMD SMI may count."""
     def count_gpus() -> int:
         name = "_device_count_amdsmi" if torch.version.hip else "_device_count_nvml"
         count: int = getattr(torch.cuda, name, lambda: -1)()

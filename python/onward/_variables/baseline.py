@@ -8,6 +8,7 @@ import contextlib
 import ctypes
 import functools
 import hashlib
+import operator
 import pickle
 import sys
 import types
@@ -67,8 +68,8 @@ class Contents:
             return False
 
     def has_keys(self, keys: Any) -> bool:
-        return self.keys is None or all(a is b or is_name(a) and is_name(b) and a == b
-                                        for a, b in zip(self.keys, keys))
+        return self.keys is None or all(map(operator.is_, self.keys, keys)) \
+            or all(a is b or is_name(a) and is_name(b) and a == b for a, b in zip(self.keys, keys))
 
     def holds(self, index: int, value: Any) -> bool:
         held = self.held[index]
@@ -318,7 +319,9 @@ class Baseline:
 
     def occupied(self) -> List[Entry]:
         """Leaves out the containers that were and are empty. Each torch.nn.Module has a dozen of them."""
-        return [each for each in self.entries if not each.was_empty or _is_occupied(each.get())]
+        return [each for each in self.entries if not each.was_empty  # _is_occupied(), without two calls
+                or (value := each.weak() if each.weak else each.strong) or value is None
+                or type(value) is collections.OrderedDict and value.__dict__]
 
     def forget_dead(self) -> None:
         """Lets go of lists and dictionaries that only the baseline holds, and of the ids of dead objects."""

@@ -175,12 +175,17 @@ class Capture(Nodes):
             if entry.version is not None:
                 if memory.count_changes(value) != entry.version:
                     found["numbers"] = self._inner(value.detach())
-            elif memory.geometry(value) != entry.mark:
+            elif not self._has_seen_geometry(entry) and memory.geometry(value) != entry.mark:
                 found["view"] = self._view(value)
         elif entry.mark is not None and not has_members(entry, value):
             found["items"] = self._items(value, None)
         if type(value) not in rules.CONTAINERS:
             self._compare_fields(entry, value, found)
+
+    def _has_seen_geometry(self, entry: Entry) -> bool:
+        """Whether _memory() has found this tensor where it was."""
+        node = entry.mark and self.storages.get(entry.mark[0])
+        return node[1] is entry if node else False
 
     def _compare_fields(self, entry: Entry, value: Any, found: Dict[str, Any]) -> None:
         if type(value) is not entry.type and self._is_complete:

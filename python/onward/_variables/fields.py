@@ -149,6 +149,13 @@ def _read_built_in(value: Any) -> Dict[str, Any]:
     return _public(vars(value))
 
 
+@cached
+def has_only_dictionary(kind: type) -> bool:
+    """Whether the fields are the attribute __dict__, as for most objects."""
+    return bool(kind.__dictoffset__) and not issubclass(kind, torch.Tensor) \
+        and not (_is_built_in(kind) or _hides_dictionary(kind) or slot_descriptors(kind))
+
+
 def read(value: Any) -> Dict[str, Any]:
     """The result may be the object's own dictionary: do not change it."""
     kind = type(value)

@@ -23,8 +23,9 @@ def is_wrapper(tensor: Any) -> bool:
 
 
 def has_storage(tensor: Any) -> bool:
-    return not is_wrapper(tensor) and tensor.layout is torch.strided and \
-        not (tensor.is_meta or tensor.is_quantized or tensor.is_nested or torch.nn.parameter.is_lazy(tensor))
+    is_plain = type(tensor) is torch.nn.Parameter or type(tensor) is torch.Tensor
+    return (is_plain or not (is_wrapper(tensor) or torch.nn.parameter.is_lazy(tensor))) \
+        and tensor.layout is torch.strided and not (tensor.is_meta or tensor.is_quantized or tensor.is_nested)
 
 
 def is_overwritten(value: Any) -> bool:

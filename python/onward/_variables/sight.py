@@ -10,6 +10,7 @@ from .._torch import torch_private
 from . import arrays, choices, fields, settings
 from .fields import is_flat, items_of
 from .ownership import is_own_file, is_own_module
+from .rows import cached
 from .rules import CONTAINERS, SCALARS, Kind, kind_of
 from .shells import shell_row
 from .trainer_types import is_kept_apart, is_process_bound, is_trainer_part, kind_for_trainers
@@ -19,6 +20,11 @@ from .trainer_types import is_kept_apart, is_process_bound, is_trainer_part, kin
 def undisturbed() -> Iterator[None]:
     with settings.suspended(), torch_private.without_overrides():
         yield
+
+
+@cached
+def _shows_dictionary(kind: type) -> bool:
+    return fields.has_only_dictionary(kind) and not shell_row(kind) and kind_of(kind) is not Kind.ARRAY
 
 
 class Sight:
@@ -43,6 +49,8 @@ class Sight:
 
     def fields(self, value: Any) -> Dict[str, Any]:
         """The result may be the object's own dictionary: do not change it."""
+        if _shows_dictionary(type(value)):
+            return object.__getattribute__(value, "__dict__")  # type: ignore[no-any-return]
         named, shell = fields.read(value), shell_row(type(value))
         if shell and shell.hidden:
             return {name: each for name, each in named.items() if name not in shell.hidden}
