@@ -45,6 +45,7 @@ lab_more_tests = \
 	tests/lab/grow.lab \
 	tests/lab/health_check.lab \
 	tests/lab/quarantine.lab \
+	tests/lab/script_large.lab \
 	tests/lab/script_sick.lab \
 	tests/lab/drill_sick.lab \
 	tests/soak/sickness.lab \

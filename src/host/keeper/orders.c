@@ -341,7 +341,7 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
                               .error_output = CHILD_TO_OUTPUT,
                               .own_session = true,
                               .blocks_sigterm = json_is_true(json_object_get(order, "shield")),
-.ignores_warnings = json_is_true(json_object_get(order, "shield"))};
+                              .ignores_warnings = json_is_true(json_object_get(order, "shield"))};
     struct error error = {.text = "out of memory"};
     struct child child;
     json_int_t caller = number(order, "caller");

@@ -80,6 +80,25 @@ START_TEST(the_limit_of_the_older_groups_holds)
 }
 END_TEST
 
+START_TEST(another_process_has_its_own_groups)
+{
+    put("/proc/self/cgroup", "0::/job_7/step_0\n");
+    put("/proc/42/cgroup", "0::/job_7/step_1\n");
+    put("/sys/fs/cgroup/job_7/memory.max", "9000\n");
+    put("/sys/fs/cgroup/job_7/memory.current", "8500\n");
+    put("/sys/fs/cgroup/job_7/memory.stat", "anon 8000\nshmem 500\n");
+    put("/sys/fs/cgroup/job_7/step_1/memory.max", "5000\n");
+    put("/sys/fs/cgroup/job_7/step_1/memory.current", "3000\n");
+    put("/sys/fs/cgroup/job_7/step_1/memory.stat", "anon 2900\nshmem 100\n");
+    struct memory_use use = memory_look(root, 42);
+    ck_assert_uint_eq(use.available_bytes, 500);
+    ck_assert_uint_eq(use.limit_bytes, 5000);
+    ck_assert_uint_eq(use.private_bytes, 2900);
+    ck_assert_uint_eq(use.shared_bytes, 100);
+    ck_assert_uint_eq(memory_look(root, 43).limit_bytes, 9000);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("memory");
@@ -89,6 +108,7 @@ int main(void)
     tcase_add_test(tests, a_host_that_says_nothing_has_no_bound);
     tcase_add_test(tests, the_limit_of_a_job_holds);
     tcase_add_test(tests, the_limit_of_the_older_groups_holds);
+    tcase_add_test(tests, another_process_has_its_own_groups);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }

@@ -64,6 +64,31 @@ START_TEST(zero_never_copies_each_step)
 }
 END_TEST
 
+static int64_t interval_s(int64_t standstill_ms, int64_t processor_s, int64_t transfer_s,
+                          double idle_cores)
+{
+    const int64_t second_ns = 1000000000;
+    const struct cadence_costs costs = {standstill_ms * 1000000, processor_s * second_ns,
+                                        transfer_s * second_ns, idle_cores};
+    return (cadence_interval_ns(&costs) + second_ns / 2) / second_ns;
+}
+
+START_TEST(only_the_standstill_has_one_percent)
+{
+    ck_assert_int_eq(interval_s(500, 20, 20, 8), 50); /* 40 GB, written at 2 GB/s */
+    ck_assert_int_eq(interval_s(100, 30, 0, 8), 60);
+    ck_assert_int_eq(interval_s(100, 1, 40, 8), 80);
+}
+END_TEST
+
+START_TEST(busy_cores_make_the_background_a_standstill)
+{
+    ck_assert_int_eq(interval_s(100, 2, 0, 0), 200);
+    ck_assert_int_eq(interval_s(100, 2, 0, -3), 200);
+    ck_assert_int_eq(interval_s(100, 2, 0, 0.2), 20);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cadence");
@@ -72,6 +97,8 @@ int main(void)
     tcase_add_test(tests, auto_waits_only_while_it_has_credit);
     tcase_add_test(tests, a_number_holds_at_any_cost_until_a_copy_fails);
     tcase_add_test(tests, zero_never_copies_each_step);
+    tcase_add_test(tests, only_the_standstill_has_one_percent);
+    tcase_add_test(tests, busy_cores_make_the_background_a_standstill);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
