@@ -3,6 +3,7 @@
 tests/mpi/torchrun/script_units.mpi starts pytest here, with libonward-files preloaded.
 """
 import builtins
+import ctypes
 import functools
 import gc
 import itertools
@@ -98,7 +99,7 @@ class Task:
             sys.modules["__main__"] = type(sys)("__main__")
             entry._run_rank(address, str(self.run), [self.script, self.shape])
 
-        address, memory = next(_addresses), os.memfd_create("snapshot")
+        address, memory = next(_addresses), ctypes.CDLL(None).memfd_create(b"snapshot", 1)
         os.write(memory, self.snapshots.get(step, b""))
         self._starts += 1
         facts = {

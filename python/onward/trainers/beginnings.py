@@ -5,6 +5,7 @@ becomes the writer calls such a hook again. The second call only adds what the f
 """
 import builtins
 import contextlib
+import ctypes
 import io
 import os
 from typing import Any, Callable, Dict, Iterator, List, Set, Tuple
@@ -36,6 +37,11 @@ class Answer(int):
     __hash__ = int.__hash__
 
 
+def _open_in_memory(*_: Any) -> int:
+    """conda's Python may lack os.memfd_create."""
+    return int(ctypes.CDLL(None).memfd_create(b"spared", 1))  # MFD_CLOEXEC
+
+
 @contextlib.contextmanager
 def sparing_files() -> Iterator[None]:
     """Within this no file is removed, emptied, or given its head again. A file that stays open appends."""
@@ -46,7 +52,7 @@ def sparing_files() -> Iterator[None]:
         if isinstance(path, int) or not set(mode) & set("wax") or not os.path.isfile(path) \
                 or not os.path.getsize(path):
             return plain(path, mode, *arguments, **options)
-        file = plain(path, mode, *arguments, **{**options, "opener": lambda *_: os.memfd_create("spared")})
+        file = plain(path, mode, *arguments, **{**options, "opener": _open_in_memory})
         opened.append((file, os.path.abspath(path)))
         return file
 
