@@ -175,8 +175,8 @@ class Maker:
             data = self._blob(blob)
             own = live.untyped_storage() if is_a(live, torch.Tensor) and memory.has_storage(live) else None
             if own is None or own.nbytes() != data.numel() or str(own.device) != device \
-                    or not own.resizable() \
-                    or own._cdata in self._baseline.checksums or own._cdata in self._claimed:
+                    or own._cdata in self._baseline.checksums or own._cdata in self._claimed \
+                    or not memory.owns_its_bytes(own):
                 own = torch.empty(data.numel(), dtype=torch.uint8, device=device).untyped_storage()
             self._claimed.add(own._cdata)
             memory.storage_bytes(own).copy_(data)

@@ -50,6 +50,21 @@ def geometry(tensor: Any) -> Optional[Geometry]:
     )
 
 
+def may_be_borrowed(storage: Any) -> bool:
+    """Whether an array may show the same bytes. An old PyTorch does not tell."""
+    return storage.device.type == "cpu" and not (hasattr(storage, "resizable") and storage.resizable())
+
+
+def owns_its_bytes(storage: Any) -> bool:
+    """In an old PyTorch the question moves the bytes of the host, so ask only before they are overwritten."""
+    if hasattr(storage, "resizable"):
+        return bool(storage.resizable())
+    try:
+        return storage.device.type != "cpu" or storage.resize_(storage.nbytes()) is not None
+    except RuntimeError:
+        return False
+
+
 def storage_bytes(storage: Any) -> Any:
     return torch.empty(0, dtype=torch.uint8, device=storage.device).set_(storage)
 

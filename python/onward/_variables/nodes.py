@@ -505,7 +505,7 @@ class Nodes:
             return ["base", self.path(known[1])] if known[0] == "base" else known
         size = storage.nbytes()
         storage.data_ptr()  # This raises if the bytes cannot be read, which the snapshot would find too late.
-        if self._is_complete and size and not storage.resizable() and storage.device.type == "cpu":
+        if self._is_complete and size and memory.may_be_borrowed(storage):
             span = storage.data_ptr(), size
             array = self._old_arrays.find(span[0], sum(span))  # torch.from_numpy() shares the memory.
             array = self._young_memories.setdefault(span, tensor) if array is None else array
