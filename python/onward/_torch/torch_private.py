@@ -322,6 +322,13 @@ def describe_reducer(wrapper: Any) -> Tuple[List[List[int]], str]:
     return buckets, wrapper._get_ddp_logging_data().get("comm_hook", "")
 
 
+def hides_comm_hook(wrapper: Any) -> bool:
+    """An old PyTorch keeps a hook of Python only in the reducer."""
+    name = "reducer" in vars(wrapper) and "_comm_hooks" not in vars(wrapper) \
+        and wrapper._get_ddp_logging_data().get("comm_hook", "")
+    return bool(name) and not str(name).startswith(_BUILTIN)
+
+
 @contextlib.contextmanager
 def _replaced(module: Any, name: str, function: Any) -> Iterator[None]:
     plain = getattr(module, name)

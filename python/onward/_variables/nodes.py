@@ -425,6 +425,8 @@ class Nodes:
         shell = shell_row(type(value)) if self._is_complete else None
         if shell and is_a(value, torch.nn.parallel.DistributedDataParallel):
             self.is_untimely |= torch_private.is_about_to_rebuild(value)
+            if torch_private.hides_comm_hook(value):
+                self._name(value, "has a hook for communication, which this old PyTorch does not show")
         return [*found, self._inner(shell.seed(value))] if shell else found
 
     # ---- classes and functions
