@@ -10,6 +10,9 @@ AUTOMAKE_OPTIONS = parallel-tests
 all: all-am
 
 plain_cflags = -std=gnu11 $(WARNING_CFLAGS) -fvisibility=hidden
+# For the libraries that are preloaded in containers; see src/base/old_libc.h.
+old_libc_cppflags = -include $(top_srcdir)/src/base/old_libc.h
+old_libc_ldflags = -Wl,--push-state,--no-as-needed,-l:libdl.so.2,-l:libpthread.so.0,--pop-state
 AM_CFLAGS = $(plain_cflags) $(SANITIZER_CFLAGS)
 AM_LDFLAGS = -Wl,--as-needed $(SANITIZER_CFLAGS)
 

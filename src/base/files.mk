@@ -23,6 +23,8 @@ libbase_la_SOURCES = \
 	src/base/idle.c \
 	src/base/idle.h \
 	src/base/job_step.h \
+	src/base/mounts.h \
+	src/base/old_libc.h \
 	src/base/keeper_call.c \
 	src/base/keeper_call.h \
 	src/base/match.h \

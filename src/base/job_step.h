@@ -9,6 +9,8 @@
 #define JOB_STEP_FOLDER "job_step"
 /* This file is in the step's folder once onward knows the ranks of a training. */
 #define JOB_STEP_TRAINS "trains"
+/* The paths that a container of the step needs, with commas. */
+#define JOB_STEP_MOUNTS_VARIABLE "ONWARD_MOUNTS"
 /* The word behind onward's entry in the command of each Python. */
 #define JOB_STEP_OPTION "--job-step"
 

@@ -97,7 +97,8 @@ static bool find_next(void)
     return next_sigaction != NULL;
 }
 
-/* signal() goes past this wrapper. Its result may then be `filter`, which a program puts back. */
+/* Some calls of the C library go past this wrapper. They return `filter`, which a program puts
+ * back. */
 __attribute__((visibility("default"))) int sigaction(int number, const struct sigaction *action,
                                                      struct sigaction *old)
 {

@@ -11,11 +11,11 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/job_step.h"
 #include "base/match.h"
+#include "entry/constructor.h"
 
 /* The entry sets this to its process ID before it executes the user's own command again. */
 #define AS_IT_IS_VARIABLE "ONWARD_AS_IT_IS"
@@ -26,10 +26,8 @@ enum { MOST_WORDS = 65536 }; /* Both lists lie on the stack. */
 
 static bool is_python(char program[PATH_MAX])
 {
-    ssize_t length = readlink("/proc/self/exe", program, PATH_MAX - 1);
-    program[length > 0 ? length : 0] = '\0';
-    const char *slash = strrchr(program, '/');
-    return slash && begins_with(slash + 1, "python") && !strchr(slash, '-');
+    const char *name = constructor_find_program(program);
+    return begins_with(name, "python") && !strchr(name, '-');
 }
 
 static bool is_own_pid(const char *text)
@@ -90,15 +88,13 @@ static void execute(const char *program, char **words, const char *files_library
     execve(program, words, variables);
 }
 
-/* The C library of GNU passes the command to constructors. Others pass nothing. */
 __attribute__((constructor)) static void enter_python(int argc, char **argv)
 {
     char program[PATH_MAX];
     const char *letter = NULL, *entry = getenv(SCRIPT_ENTRY_VARIABLE);
     const char *files_library = getenv(SCRIPT_FILES_VARIABLE);
-    extern const char *gnu_get_libc_version(void) __attribute__((weak));
-    if (!gnu_get_libc_version || !getenv(JOB_STEP_VARIABLE) || !entry || !files_library ||
-        argc > MOST_WORDS || count_variables() > MOST_WORDS || !is_python(program) ||
+    if (!getenv(JOB_STEP_VARIABLE) || !entry || !files_library || argc > MOST_WORDS ||
+        count_variables() > MOST_WORDS || !is_python(program) ||
         is_own_pid(getenv(AS_IT_IS_VARIABLE)) || access(entry, R_OK) != 0)
         return;
     int at = find_script(argc, argv, &letter), count = 0;

@@ -54,8 +54,7 @@ libfiles_la_SOURCES = \
 	src/files/written.h
 
 lib_LTLIBRARIES += libonward-files.la
-libonward_files_la_CPPFLAGS = $(libfiles_la_CPPFLAGS)
+libonward_files_la_CPPFLAGS = $(libfiles_la_CPPFLAGS) $(old_libc_cppflags)
 libonward_files_la_CFLAGS = $(plain_cflags)
-libonward_files_la_LIBADD = $(libfiles_la_LIBADD)
-libonward_files_la_LDFLAGS = -Wl,--as-needed -shared -no-undefined -version-info 0:0:0
+libonward_files_la_LDFLAGS = -Wl,--as-needed $(old_libc_ldflags) -shared -version-info 0:0:0
 libonward_files_la_SOURCES = $(libfiles_la_SOURCES) src/files/wrap_exec.c src/base/error.c

@@ -24,14 +24,33 @@
 
 enum { NO_LINK = AT_SYMLINK_NOFOLLOW };
 
+/* The room calls stat itself, which a container's C library may lack (base/old_libc.h). */
+#define STATS(name, parameters, at, flags)                                                         \
+    WRAPPER(int, name, LIST parameters)                                                            \
+    {                                                                                              \
+        struct call call;                                                                          \
+        (void)next_##name;                                                                         \
+        int result = call_begin(&call, INTENT_LOOK, at, path, flags)                               \
+                         ? (int)syscall(SYS_newfstatat, at, call.path, status, flags)              \
+                         : call.result;                                                            \
+        call_end(&call, result);                                                                   \
+        return result;                                                                             \
+    }
+
 /* clang-format off */
-#if __GLIBC_PREREQ(2, 33)
+#ifdef OLD_LIBC_MAY_LACK_STAT
+STATS(stat, (const char *path, void *status), AT_FDCWD, 0)
+STATS(lstat, (const char *path, void *status), AT_FDCWD, NO_LINK)
+STATS(fstatat, (int at, const char *path, void *status, int flags), at, flags)
+#elif __GLIBC_PREREQ(2, 33)
 LOOKS(stat, 0, (const char *path, void *status), (call.path, status))
-LOOKS(stat64, 0, (const char *path, void *status), (call.path, status))
 LOOKS(lstat, NO_LINK, (const char *path, void *status), (call.path, status))
-LOOKS(lstat64, NO_LINK, (const char *path, void *status), (call.path, status))
 ON_PATH(int, fstatat, INTENT_LOOK, at, flags, (int at, const char *path, void *status, int flags),
         (at, call.path, status, flags))
+#endif
+#if __GLIBC_PREREQ(2, 33)
+LOOKS(stat64, 0, (const char *path, void *status), (call.path, status))
+LOOKS(lstat64, NO_LINK, (const char *path, void *status), (call.path, status))
 ON_PATH(int, fstatat64, INTENT_LOOK, at, flags, (int at, const char *path, void *status, int flags),
         (at, call.path, status, flags))
 #endif

@@ -62,6 +62,7 @@ class Process:
         if self.is_spawned:
             return [self.parent.get("name"), self.ordinal]
         options = {each.partition("=")[0] for each in self.words if re.match(r"--?[A-Za-z]", each)}
+        options |= set(re.findall(r"-[\w-]*rank[= ]\d+", " ".join(self.words)))
         # A rendezvous of several nodes may order them differently in each start.
         task = None if _number("GROUP_WORLD_SIZE") > 1 else _number(self.plan["rank_variable"])
         return [os.path.basename(self.program), sorted(options), task, *map(_number, ("RANK", "LOCAL_RANK"))]
@@ -182,7 +183,11 @@ class StepMember(member.Member):
         vars(os)["_exit"] = exit_at_once
 
     def join(self) -> bool:
-        if not self._has_reported and self._report(*self._process.find_rank()):
+        known, found = self._process.known_rank, self._process.find_rank()
+        if known is not None and found != [known, self.facts["ranks"]]:
+            self.fail_restore(f"the process that was rank {known} of {self.facts['ranks']} is now rank "
+                              f"{found[0]} of {found[1]}. The variable RANK would tell the ranks apart")
+        if not self._has_reported and self._report(*found):
             files.become_rank(self._process.run, self.facts["start"], self.facts.pop("candidate"),
                               self.facts["rank"], self.facts["ranks"])
             self._process.show_to_children(True)

@@ -17,6 +17,10 @@ struct site_launcher {
     const char *const *again_options; /* for each start that replaces another */
     /* This option or this variable may keep variables from the ranks. */
     const char *export_option, *export_variable;
+    /* One of these options or variables puts the ranks into a container, whose mounts the last two
+     * list. */
+    const char *const *container_options, *const *container_variables;
+    const char *mounts_option, *mounts_variable;
     const char *const *flags; /* common options that take no further word */
     int end_signal;           /* ends the launcher without a report, and without a wait */
 };

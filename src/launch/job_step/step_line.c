@@ -9,11 +9,13 @@
 
 #include "base/job_step.h"
 #include "base/match.h"
+#include "base/mounts.h"
 #include "launch/programs/find.h"
 
 /* The variables that lead onward into the step's Pythons. */
 #define OWN_VARIABLES                                                                              \
-    "LD_PRELOAD," JOB_STEP_VARIABLE "," SCRIPT_ENTRY_VARIABLE "," SCRIPT_FILES_VARIABLE
+    "LD_PRELOAD," JOB_STEP_VARIABLE "," SCRIPT_ENTRY_VARIABLE "," SCRIPT_FILES_VARIABLE            \
+    "," JOB_STEP_MOUNTS_VARIABLE
 
 uint32_t step_line_find_command(const struct site_launcher *launcher, const struct texts *line)
 {
@@ -94,10 +96,9 @@ static const char *take_value(const struct texts *line, uint32_t *at, const char
     return *rest == '=' ? rest + 1 : strlen(name) == 2 ? rest : NULL;
 }
 
-static bool names_nodes(const struct site_launcher *launcher, const struct texts *line,
-                        uint32_t *at)
+static bool take_any(const struct texts *line, uint32_t *at, const char *const *names)
 {
-    for (const char *const *name = launcher->nodes_options; name && *name; name++)
+    for (const char *const *name = names; name && *name; name++)
         if (take_value(line, at, *name))
             return true;
     return false;
@@ -134,6 +135,44 @@ static void add_own_options(const struct step_line_plan *plan, struct texts *wor
     add_count(words, launcher->task_count_option, plan->task_count);
 }
 
+/* Returns the user's mounts, or NULL if the launcher starts no container. The last option counts.
+ */
+static const char *find_mounts(const struct step_line_plan *plan, uint32_t command)
+{
+    const struct site_launcher *launcher = plan->launcher;
+    bool has_container = false;
+    if (!launcher->mounts_option)
+        return NULL;
+    const char *mounts = texts_get(plan->environment, launcher->mounts_variable);
+    for (const char *const *name = launcher->container_variables; *name; name++)
+        has_container |= texts_get(plan->environment, *name) != NULL;
+    for (uint32_t at = 1; at < command; at++) {
+        const char *given = take_value(plan->line, &at, launcher->mounts_option);
+        mounts = given ? given : mounts;
+        has_container |= take_any(plan->line, &at, launcher->container_options);
+    }
+    return !has_container ? NULL : mounts ? mounts : "";
+}
+
+static void add_mounts(const struct step_line_plan *plan, const char *given, struct texts *words)
+{
+    char *list = NULL;
+    size_t size, length;
+    FILE *stream = open_memstream(&list, &size);
+    if (stream)
+        fputs(given, stream);
+    for (const char *path = plan->mounts; stream && *path; path += length + (path[length] == ',')) {
+        length = strcspn(path, ",");
+        if (!mounts_show(given, path, length))
+            fprintf(stream, "%s%.*s", ftell(stream) > 0 ? "," : "", (int)length, path);
+    }
+    if (stream && fclose(stream) == 0)
+        texts_add(words, "%s=%s", plan->launcher->mounts_option, list);
+    else
+        words->lacks_memory = true;
+    free(list);
+}
+
 static void build_words(const struct step_line_plan *plan, struct step_line *line)
 {
     const struct site_launcher *launcher = plan->launcher;
@@ -141,8 +180,12 @@ static void build_words(const struct step_line_plan *plan, struct step_line *lin
     uint32_t command = step_line_find_command(launcher, given);
     texts_add(&line->words, "%s", given->at[0]);
     add_own_options(plan, &line->words);
+    const char *mounts = find_mounts(plan, command);
+    if (mounts)
+        add_mounts(plan, mounts, &line->words);
     for (uint32_t at = 1; at < given->count; at++) {
-        if (at < command && plan->nodes && names_nodes(launcher, given, &at))
+        if (at < command && ((plan->nodes && take_any(given, &at, launcher->nodes_options)) ||
+                             (mounts && take_value(given, &at, launcher->mounts_option))))
             continue;
         const char *exports = at < command ? take_value(given, &at, launcher->export_option) : NULL;
         const char *kept = exports ? kept_exports(exports) : NULL;
@@ -178,6 +221,7 @@ static void build_environment(const struct step_line_plan *plan, struct step_lin
     texts_set(environment, "LD_PRELOAD", "%s%s%s", preloaded ? preloaded : "",
               preloaded && *preloaded ? ":" : "", plan->entry_library);
     texts_set(environment, JOB_STEP_VARIABLE, "%s", plan->folder);
+    texts_set(environment, JOB_STEP_MOUNTS_VARIABLE, "%s", plan->mounts);
     texts_set(environment, SCRIPT_ENTRY_VARIABLE, "%s", plan->entry);
     texts_set(environment, SCRIPT_FILES_VARIABLE, "%s", plan->files_library);
 }

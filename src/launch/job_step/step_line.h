@@ -22,6 +22,7 @@ struct step_line_plan {
 
     const char *folder; /* of the step; see base/job_step.h */
     const char *entry, *entry_library, *files_library;
+    const char *mounts; /* the paths that a container needs, with commas */
 };
 
 struct step_line {

@@ -1,6 +1,7 @@
 /* step_start.c - see step_start.h. */
 #include "launch/job_step/step_start.h"
 
+#include <glob.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 #include "base/clock.h"
 #include "base/job_step.h"
 #include "base/keeper_call.h"
+#include "base/mounts.h"
 #include "base/sandbox.h"
 #include "host/setup/stored_input.h"
 #include "launch/job_step/step_environment.h"
@@ -103,6 +105,38 @@ static void tell_renames(struct job_step *step, const struct texts *renames)
              step->record.layout.node_count > 1 ? ", and so for each node that has moved" : "");
 }
 
+static void add_mount(struct words *list, const char *path)
+{
+    if (!strpbrk(path, ",:")) /* The runtimes have no way to write these. */
+        words_add(list, "%s%s", list->used ? "," : "", path);
+}
+
+/* A container gets onward's own files, and none of the host's other libraries or modules. The
+ * patterns are the places in which python/onward/_site/onward_script.py seeks the module. */
+static void list_mounts(const struct job_step *step, char *text, size_t text_bytes)
+{
+    static const char *const modules[] = {"../../onward/_script", "../python/onward/_script",
+                                          "../../../lib*/python*/*-packages/onward/_script"};
+    char folder[PATH_MAX], pattern[2 * PATH_MAX], path[PATH_MAX];
+    const struct job_step_settings *settings = step->settings;
+    struct words list = words_start(text, text_bytes);
+    bool is_found = file_parent(folder, sizeof folder, settings->entry, NULL) != ONWARD_OK;
+    add_mount(&list, rundir_path(step->task->settings->rundir));
+    add_mount(&list, settings->entry_library);
+    add_mount(&list, settings->files_library);
+    *path = '\0';
+    for (size_t i = 0; !is_found && i < sizeof modules / sizeof *modules; i++) {
+        glob_t found;
+        snprintf(pattern, sizeof pattern, "%s/%s/..", folder, modules[i]);
+        is_found = glob(pattern, 0, NULL, &found) == 0 && realpath(found.gl_pathv[0], path);
+        globfree(&found);
+    }
+    if (is_found && *path)
+        add_mount(&list, path);
+    if (!mounts_show(text, settings->entry, strlen(settings->entry)))
+        add_mount(&list, settings->entry);
+}
+
 static bool build_line(struct job_step *step, bool is_directed, struct step_line *line)
 {
     const struct job_step_settings *settings = step->settings;
@@ -114,6 +148,8 @@ static bool build_line(struct job_step *step, bool is_directed, struct step_line
         renames = step_record_list_renames(&step->record, step->task->places);
     if (getenv(SANDBOX_VARIABLE))
         texts_set(&environment, SANDBOX_VARIABLE, "%s", getenv(SANDBOX_VARIABLE));
+    char mounts[6 * PATH_MAX];
+    list_mounts(step, mounts, sizeof mounts);
     struct step_line_plan plan = {.launcher = settings->launcher,
                                   .line = &step->record.line,
                                   .environment = &environment,
@@ -126,6 +162,7 @@ static bool build_line(struct job_step *step, bool is_directed, struct step_line
                                   .renames_variables =
                                       !settings->is_resumed || succession->won.term > 0,
                                   .folder = step->start.folder,
+                                  .mounts = mounts,
                                   .entry = settings->entry,
                                   .entry_library = settings->entry_library,
                                   .files_library = settings->files_library};
