@@ -2,6 +2,7 @@
 # comes last, when the cores are least busy.
 mpi_tests =
 include tests/mpi/torchrun/files.mk
+include tests/mpi/job_step/files.mk
 include tests/mpi/python/files.mk
 include tests/mpi/checkpoints/files.mk
 include tests/mpi/copies/files.mk

@@ -1,7 +1,7 @@
 # slurm_tests: jobs of a real Slurm on the lab's hosts, shell scripts tests/slurm/NAME.slurm, run by
 # `make check-slurm'. They need root and Debian's slurm-wlm and munge, and skip elsewhere.
 # slurm_quick_tests: the shortest of them, by `make check-slurm-quick' alone.
-slurm_quick_tests = tests/slurm/quick.slurm tests/slurm/job_script.slurm
+slurm_quick_tests = tests/slurm/quick.slurm tests/slurm/job_script.slurm tests/slurm/srun.slurm
 # The longest come first, since several run at once.
 slurm_tests = \
 	tests/slurm/grow.slurm \
@@ -10,6 +10,8 @@ slurm_tests = \
 	tests/slurm/job_strikes.slurm \
 	tests/slurm/job_spares.slurm \
 	tests/slurm/job_limits.slurm \
+	tests/slurm/srun_nodes.slurm \
+	tests/slurm/srun_containers.slurm \
 	tests/slurm/script_grow.slurm \
 	tests/slurm/preempted_torch.slurm \
 	tests/slurm/grow_limit.slurm \
@@ -37,4 +39,4 @@ slurm_tests = \
 	tests/slurm/submit.slurm \
 	tests/slurm/unhealthy.slurm \
 	tests/slurm/torchrun.slurm
-EXTRA_DIST += tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh
+EXTRA_DIST += tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh
