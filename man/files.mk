@@ -24,18 +24,23 @@ verb_pages = \
 	man/onward-doctor.1 \
 	man/onward-drain.1 \
 	man/onward-drill.1 \
+	man/onward-exec.1 \
 	man/onward-farm.1 \
 	man/onward-gang.1 \
 	man/onward-gc.1 \
+	man/onward-ibrun.1 \
 	man/onward-import.1 \
 	man/onward-join.1 \
+	man/onward-mpiexec.hydra.1 \
 	man/onward-mpirun.1 \
 	man/onward-predict.1 \
+	man/onward-python.1 \
 	man/onward-report.1 \
 	man/onward-resume.1 \
 	man/onward-rm.1 \
 	man/onward-run.1 \
 	man/onward-scale.1 \
+	man/onward-srun.1 \
 	man/onward-stacks.1 \
 	man/onward-status.1 \
 	man/onward-stop.1 \

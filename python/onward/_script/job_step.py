@@ -77,8 +77,6 @@ class Process:
 
     def may_train(self) -> bool:
         """Any other process that a rank starts belongs to that rank, and its files are followed there."""
-        if self.is_spawned and "spawn_main" not in self.words[1]:
-            return False
         return self.known_rank is not None or not self.parent.get("is_rank")
 
     def leave_parent(self) -> None:
@@ -211,18 +209,20 @@ class StepMember(member.Member):
             os.kill(self._pid, 9)
 
     def end(self, exit_status: int) -> None:
-        self._exit_status = exit_status
+        self._exit_status, hidden = exit_status, getattr(sys.exc_info()[1], "__context__", None)
+        if exit_status and hidden and self.is_connected and self._process.is_spawned:
+            sys.excepthook(type(hidden), hidden, hidden.__traceback__)  # The parent will not come to that.
         if exit_status == 0:
             self.send(member.ENDS)
             self.close()
 
     def _exit(self) -> None:
-        """Runs last. The parent of a spawned process shows its error, and so must see it end."""
+        """Runs last. A rank that has failed waits for its end, or a shell would run its next command."""
         if os.getpid() != self._pid:
             return
         if "candidate" in self.facts and not self._process.parent:
             files.forget_candidate(self._process.run, self.facts["start"], self.facts["candidate"])
-        if self._exit_status and self.is_connected and not self._process.is_spawned:
+        if self._exit_status and self.is_connected:
             for stream in (sys.stdout, sys.stderr):
                 with contextlib.suppress(AttributeError, ValueError, OSError):
                     stream.flush()

@@ -107,7 +107,10 @@ class Member:
 
     def tell_failure(self, exit_status: int) -> None:
         """Call this while the exception that ends the script is handled. The message may vary."""
-        _, error, trace = sys.exc_info()
+        error = sys.exc_info()[1]
+        if isinstance(error, SystemExit) and error.__context__:  # as torch.multiprocessing ends a process
+            error = error.__context__
+        trace = error.__traceback__ if error else None
         where = [f" in {each.filename}:{each.lineno}" for each in traceback.extract_tb(trace)[-1:]]
         self.say(FAILS, f"the script raises {type(error).__name__}{''.join(where)}", self.stage, exit_status)
 

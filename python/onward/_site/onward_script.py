@@ -26,6 +26,8 @@ def _run_as_it_is():  # type: () -> None
 
 def _is_other_program(words):  # type: (list[str]) -> bool
     """Python itself words the error for a script that is missing."""
+    if words[0] == "-c" and "spawn_main" not in words[1]:  # multiprocessing starts its helpers so, too.
+        return True
     is_source = words[0].startswith("-") or os.path.isdir(words[0]) or os.path.isfile(words[0]) \
         and os.access(words[0], os.R_OK) and not words[0].endswith((".pyc", ".pyz", ".pex", ".zip"))
     return sys.version_info < (3, 9) or os.path.basename(words[words[0] == "-m"]) in _TOOLS or not is_source

@@ -88,7 +88,8 @@ static void check_input(const struct drill_input *input)
 static bool begins_command(const struct drill_input *input, char *const *words)
 {
     static const char *const verbs[] = {"torchrun", "accelerate", "deepspeed", "mpirun",
-                                        "mpiexec",  "srun",       "exec",      NULL};
+                                        "mpiexec",  "srun",       "exec",      "mpiexec.hydra",
+                                        "ibrun",    NULL};
     extern const struct verb verb_python;
     bool is_command = (is_one_of(words[0], verbs) || verb_is(&verb_python, words[0])) && words[1] &&
                       !(input->mtbf_s > 0);
@@ -139,7 +140,7 @@ static error_t parse_drill(int key, char *text, struct argp_state *state)
         return 0;
     default:
         if (key == ARGP_KEY_ARG && begins_command(input, state->argv + state->next - 1)) {
-            if (begins_with(text, "mpi"))
+            if (!strcmp(text, "mpirun") || !strcmp(text, "mpiexec"))
                 input->restored = state->argv + state->next;
             else
                 input->script = state->argv + state->next - 1;

@@ -7,20 +7,20 @@
 #include "base/say.h"
 #include "cli/verbs/verb.h"
 
-extern const struct verb verb_srun, verb_python, verb_exec, verb_torchrun, verb_accelerate,
-    verb_deepspeed, verb_mpirun, verb_run, verb_train, verb_farm, verb_gang, verb_resume,
-    verb_submit, verb_join, verb_status, verb_attach, verb_top, verb_stacks, verb_report, verb_stop,
-    verb_checkpoint, verb_scale, verb_drain, verb_undrain, verb_drill, verb_ckpt, verb_remove,
-    verb_gc, verb_import, verb_predict, verb_doctor;
+extern const struct verb verb_srun, verb_python, verb_exec, verb_hydra, verb_ibrun, verb_torchrun,
+    verb_accelerate, verb_deepspeed, verb_mpirun, verb_run, verb_train, verb_farm, verb_gang,
+    verb_resume, verb_submit, verb_join, verb_status, verb_attach, verb_top, verb_stacks,
+    verb_report, verb_stop, verb_checkpoint, verb_scale, verb_drain, verb_undrain, verb_drill,
+    verb_ckpt, verb_remove, verb_gc, verb_import, verb_predict, verb_doctor;
 
 /* `onward --help' lists the verbs in this order. */
 static const struct verb *const verbs[] = {
-    &verb_srun,   &verb_python, &verb_exec,       &verb_torchrun, &verb_accelerate, &verb_deepspeed,
-    &verb_mpirun, &verb_run,    &verb_train,      &verb_farm,     &verb_gang,       &verb_resume,
-    &verb_submit, &verb_join,   &verb_status,     &verb_attach,   &verb_top,        &verb_stacks,
-    &verb_report, &verb_stop,   &verb_checkpoint, &verb_scale,    &verb_drain,      &verb_undrain,
-    &verb_drill,  &verb_ckpt,   &verb_remove,     &verb_gc,       &verb_import,     &verb_predict,
-    &verb_doctor, NULL};
+    &verb_srun,       &verb_python,    &verb_exec,   &verb_hydra, &verb_ibrun,      &verb_torchrun,
+    &verb_accelerate, &verb_deepspeed, &verb_mpirun, &verb_run,   &verb_train,      &verb_farm,
+    &verb_gang,       &verb_resume,    &verb_submit, &verb_join,  &verb_status,     &verb_attach,
+    &verb_top,        &verb_stacks,    &verb_report, &verb_stop,  &verb_checkpoint, &verb_scale,
+    &verb_drain,      &verb_undrain,   &verb_drill,  &verb_ckpt,  &verb_remove,     &verb_gc,
+    &verb_import,     &verb_predict,   &verb_doctor, NULL};
 
 int main(int argc, char **argv)
 {

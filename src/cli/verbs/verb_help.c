@@ -15,10 +15,10 @@ static int list_verbs(const struct verb *const *verbs)
     puts("Usage: onward VERB [OPTION...] [ARGUMENT...]\n"
          "Keeps a training or an MPI program going when a process or a host dies.\n");
     for (; *verbs; verbs++)
-        printf("  %-11s %s\n", (*verbs)->name, (*verbs)->summary);
-    puts("\n  --help      this text; `onward VERB --help' shows the options of a verb, and\n"
-         "              `onward help VERB' its manual\n"
-         "  --version   the version\n\n"
+        printf("  %-13s %s\n", (*verbs)->name, (*verbs)->summary);
+    puts("\n  --help        this text; `onward VERB --help' shows the options of a verb, and\n"
+         "                `onward help VERB' its manual\n"
+         "  --version     the version\n\n"
          "Exit status: 0 complete, 1 failed, 2 usage or bad input, 69 too few workers,\n"
          "75 stopped and can be resumed, 128+n the launcher got signal n.");
     return finish_output(0);
@@ -36,6 +36,8 @@ bool verb_is(const struct verb *verb, const char *name)
 const struct verb *verb_find(const struct verb *const *verbs, const char *name)
 {
     struct nearest nearest = nearest_start(name);
+    if (verb_of_site(name))
+        return verb_of_site(name);
     for (; *verbs; verbs++) {
         const struct verb *verb = *verbs;
         if (verb_is(verb, name))

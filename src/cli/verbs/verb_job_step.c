@@ -1,4 +1,4 @@
-/* verb_job_step.c - onward srun, onward python and onward exec: the user's own line starts the
+/* verb_job_step.c - onward srun, onward python and their like: the user's own line starts the
  * ranks, and onward finds the training in it (doc/developers/job-steps.md). */
 #include <limits.h>
 #include <stdlib.h>
@@ -30,6 +30,8 @@ static error_t parse_option(int key, char *text, struct argp_state *state)
     state->child_inputs[0] = state->input;
     return 0;
 }
+
+extern const struct verb verb_hydra;
 
 static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
 
@@ -128,6 +130,35 @@ static int exec_main(int argc, char **argv)
     return run_line(&argp, "onward exec", "exec", NULL, argc, argv);
 }
 
+static int site_main(int argc, char **argv)
+{
+    static const struct argp argp = {.options = option_table,
+                                     .parser = parse_option,
+                                     .args_doc =
+                                         "[OPTION OF THE LAUNCHER...] COMMAND [ARGUMENT...]",
+                                     .doc = "Runs the site's launcher with these arguments, and "
+                                            "saves the training as onward srun does.",
+                                     .children = children};
+    const char *row = !strcmp(argv[0], "ibrun")     ? "ibrun"
+                      : !strcmp(argv[0], "mpiexec") ? "pals"
+                                                    : "hydra";
+    return run_line(&argp, *row == 'i' ? "onward ibrun" : "onward mpiexec.hydra", row, argv[0],
+                    argc, argv);
+}
+
+/* No earlier release has run the mpiexec of PALS, so that word need not mean onward mpirun. */
+const struct verb *verb_of_site(const char *name)
+{
+    char path[PATH_MAX], real[PATH_MAX];
+    bool is_pals = !strcmp(name, "mpiexec") &&
+                   find_program(name, path, sizeof path, NULL) == ONWARD_OK &&
+                   realpath(path, real) && strstr(real, "/pals/");
+    return is_pals || !strcmp(name, "mpiexec.mpich") ? &verb_hydra : NULL;
+}
+
+const struct verb verb_hydra = {"mpiexec.hydra",
+                                "the same for the mpiexec of MPICH, Intel MPI or PALS", site_main};
+const struct verb verb_ibrun = {"ibrun", "the same for TACC's ibrun", site_main};
 const struct verb verb_srun = {
     "srun", "run a job script's srun line through failures and time limits", srun_main};
 const struct verb verb_python = {"python", "the same for a script on this host", python_main};

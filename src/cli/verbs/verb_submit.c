@@ -28,9 +28,10 @@
 enum { MAX_SUBMIT_WORDS = 8 };
 
 static const double submit_limit_s = 60;
-static const char *const launching[] = {"train",    "run",        "farm",      "gang",   "resume",
-                                        "torchrun", "accelerate", "deepspeed", "mpirun", "mpiexec",
-                                        "srun",     "python",     "python3",   "exec",   NULL};
+static const char *const launching[] = {
+    "train",      "run",       "farm",          "gang",    "resume", "torchrun",
+    "accelerate", "deepspeed", "mpirun",        "mpiexec", "srun",   "python",
+    "python3",    "exec",      "mpiexec.hydra", "ibrun",   NULL};
 static const char *const as_mpirun[] = {"run", "mpirun", "mpiexec", NULL};
 
 struct submit_input {

@@ -95,6 +95,8 @@ static bool choose_nodes(struct job_step *step, bool *is_directed)
     }
     if (layout->node_count == 0)
         return are_all_usable || step->start_count == 0;
+    if (!step->settings->launcher->nodes_options && !are_all_usable)
+        return false;
     return layout_choose_nodes(layout, step->is_usable, places->count);
 }
 

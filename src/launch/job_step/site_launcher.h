@@ -9,9 +9,10 @@ struct site_launcher {
      * Without them the line is one process on the host of onward's launcher. */
     const char *rank_variable, *size_variable;
 
-    /* A start on chosen nodes gets these options, each with its value as the next word. */
-    const char *const *nodes_options; /* all spellings; onward writes the first */
-    const char *node_count_option, *task_count_option;
+    /* A start on chosen nodes gets these options, each with its value as the next word. The lists
+     * have all spellings, and onward writes the first. A launcher without nodes_options takes no
+     * spare. */
+    const char *const *nodes_options, *const *node_count_options, *const *task_count_options;
     const char *const *node_variables; /* These list the job's nodes, and get the healthy ones. */
 
     const char *const *again_options; /* for each start that replaces another */
@@ -21,8 +22,9 @@ struct site_launcher {
      * list. */
     const char *const *container_options, *const *container_variables;
     const char *mounts_option, *mounts_variable;
-    const char *const *flags; /* common options that take no further word */
-    int end_signal;           /* ends the launcher without a report, and without a wait */
+    const char *const *flags;        /* common options that take no further word */
+    const char *const *pair_options; /* These take two further words. */
+    int end_signal;                  /* ends the launcher without a report, and without a wait */
 };
 
 /* Returns the row of that name, or NULL. */

@@ -25,6 +25,12 @@ uint32_t step_line_find_command(const struct site_launcher *launcher, const stru
     for (; launcher->rank_variable && at < line->count; at++) {
         const char *word = line->at[at];
         bool is_option = *word == '-';
+        if (launcher->pair_options && is_one_of(word, launcher->pair_options) &&
+            at + 2 < line->count && !strchr(line->at[at + 1], '=')) {
+            at += 2;
+            may_be_value = false;
+            continue;
+        }
         if (!is_option &&
             (!may_be_value || find_program(word, path, sizeof path, NULL) == ONWARD_OK))
             break;
@@ -112,11 +118,15 @@ static const char *kept_exports(const char *list)
     return is_all || strstr(list, ",ALL") ? NULL : strcasecmp(list, "NONE") ? list : "";
 }
 
-static void add_count(struct texts *words, const char *option, uint32_t count)
+static void add_count(const struct step_line_plan *plan, const char *const *options, uint32_t count,
+                      struct texts *words)
 {
-    if (!option || count == 0)
+    uint32_t command = step_line_find_command(plan->launcher, plan->line);
+    for (uint32_t at = 1; at < command; at++)
+        count = take_any(plan->line, &at, options) ? 0 : count;
+    if (!options || count == 0)
         return;
-    texts_add(words, "%s", option);
+    texts_add(words, "%s", options[0]);
     texts_add(words, "%u", count);
 }
 
@@ -131,8 +141,8 @@ static void add_own_options(const struct step_line_plan *plan, struct texts *wor
         return;
     texts_add(words, "%s", launcher->nodes_options[0]);
     texts_add(words, "%s", plan->nodes);
-    add_count(words, launcher->node_count_option, plan->node_count);
-    add_count(words, launcher->task_count_option, plan->task_count);
+    add_count(plan, launcher->node_count_options, plan->node_count, words);
+    add_count(plan, launcher->task_count_options, plan->task_count, words);
 }
 
 /* Returns the user's mounts, or NULL if the launcher starts no container. The last option counts.

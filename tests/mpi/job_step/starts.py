@@ -17,6 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 def train(rank, host, port):
     os.environ.update(RANK=str(rank), WORLD_SIZE="2", MASTER_ADDR=host, MASTER_PORT=str(port))
+    torch.multiprocessing.set_start_method("fork", force=True)  # Spawned loaders would import for long.
     __import__("train")
 
 
