@@ -25,6 +25,8 @@ libbase_la_SOURCES = \
 	src/base/job_step.h \
 	src/base/mounts.h \
 	src/base/old_libc.h \
+	src/base/ports.c \
+	src/base/ports.h \
 	src/base/keeper_call.c \
 	src/base/keeper_call.h \
 	src/base/match.h \

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/ports.h"
 #include "core/place.h"
 
 enum { FIRST_PORT = 20000, PORT_COUNT = 9000, MOST_TRIES = 64 };
@@ -30,9 +31,11 @@ static uint32_t try_port(uint16_t port)
 uint32_t gang_free_port(void)
 {
     uint64_t first = (uint64_t)clock_ns() / 1000 + (uint64_t)getpid() * 7919;
+    struct port_range range = {FIRST_PORT, FIRST_PORT + PORT_COUNT - 1};
     uint32_t port = 0;
+    ports_read(PORTS_VARIABLE, &range); /* The launcher has refused a wrong value. */
     for (uint64_t i = 0; port == 0 && i < MOST_TRIES; i++)
-        port = try_port((uint16_t)(FIRST_PORT + (first + i) % PORT_COUNT));
+        port = try_port((uint16_t)(range.first + (first + i) % (range.last - range.first + 1u)));
     return port ? port : try_port(0);
 }
 

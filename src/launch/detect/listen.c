@@ -13,9 +13,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { QUEUE_BYTES = 4 << 20 };
+#include "base/ports.h"
 
-static const char ports_variable[] = "ONWARD_UDP_PORTS";
+enum { QUEUE_BYTES = 4 << 20 };
 
 static int open_loopback(struct listener *listener)
 {
@@ -138,17 +138,6 @@ static int fill_target(const struct listener *listener, int family, const char *
     return 0;
 }
 
-/* Leaves both ports unchanged if the user names none. */
-static bool read_ports(long *first, long *last)
-{
-    char *end = getenv(ports_variable);
-    if (!end || !*end)
-        return true;
-    *first = strtol(end, &end, 10);
-    *last = *end == '-' ? strtol(end + 1, &end, 10) : *first;
-    return !*end && *first >= 1 && *first <= *last && *last <= UINT16_MAX;
-}
-
 int listen_open(struct listener *listener, const char *peer, struct error *error)
 {
     char text[BEAT_TARGET_BYTES];
@@ -157,12 +146,12 @@ int listen_open(struct listener *listener, const char *peer, struct error *error
     listener->fd = -1;
     ssize_t got = getrandom(&listener->token, sizeof listener->token, 0);
     int family = -1;
-    long port = 0, last = 0;
-    if (!read_ports(&port, &last))
-        return error_set(error, ONWARD_ERR_INPUT,
-                         "%s=%.40s: expected PORT or FIRST-LAST, from 1 to 65535", ports_variable,
-                         getenv(ports_variable));
-    for (; got == (ssize_t)sizeof listener->token && family < 0 && port <= last; port++) {
+    static const char *const variables[] = {PORTS_VARIABLE, "ONWARD_UDP_PORTS"};
+    struct port_range range = {0, 0};
+    for (size_t i = 0; i < sizeof variables / sizeof *variables; i++)
+        if (!ports_read(variables[i], &range))
+            return error_set(error, ONWARD_ERR_INPUT, "%s=%.40s: " PORTS_EXPECTED, variables[i], getenv(variables[i]));
+    for (long port = range.first; got == (ssize_t)sizeof listener->token && family < 0 && port <= range.last; port++) {
         if (listener->fd >= 0)
             close(listener->fd);
         family = peer ? open_everywhere(listener, (uint16_t)port) : open_loopback(listener);

@@ -25,12 +25,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/ports.h"
 #include "base/process/captured_command.h"
 #include "base/shield.h"
 #include "base/words.h"
 #include "host/rank/rank_report.h"
 
-enum { FIXED_ARGUMENTS = 96, TEXT_BYTES = 2048 };
+enum { FIXED_ARGUMENTS = 112, TEXT_BYTES = 2048 };
 enum { ESCAPE_BYTES = 4 }; /* the most that escape_path() writes for one character */
 
 static const double info_limit_s = 5;
@@ -236,6 +237,26 @@ static void add_mapping(struct list *list, const struct command_settings *settin
     }
 }
 
+/* PRRTE names its ports as it names its keepalive. */
+static void add_ports(struct list *list, const struct command_hosts *over)
+{
+    char name[COMMAND_PREFIX_BYTES + 32], text[32];
+    struct port_range range = {0, 0};
+    const char *prefix = list->dialect->keepalive ? list->dialect->keepalive : over->keepalive;
+    if (!ports_read(PORTS_VARIABLE, &range) || range.first == 0)
+        return;
+    snprintf(text, sizeof text, "%u", range.first);
+    add_default(list, "--mca", "btl_tcp_port_min_v4", text);
+    snprintf(text, sizeof text, "%u", range.last - range.first + 1u);
+    add_default(list, "--mca", "btl_tcp_port_range_v4", text);
+    snprintf(name, sizeof name, "%s_dynamic_ipv4_ports", *prefix ? prefix : "oob_tcp");
+    if (has_argument(list->settings, name))
+        return;
+    add(list, list->dialect->parameter);
+    add_text(list, "%s", name);
+    add_text(list, "%u-%u", range.first, range.last);
+}
+
 static void add_place(struct list *list, const struct command_settings *settings)
 {
     const struct command_hosts *over = settings->over;
@@ -244,6 +265,7 @@ static void add_place(struct list *list, const struct command_settings *settings
     if (!over)
         return;
     exclude_interfaces(list, over);
+    add_ports(list, over);
     /* Open MPI looks a peer's address up at the first message to it, and hangs if the peer has died
      * on another host. With this parameter MPI_Init looks up all addresses. */
     if (command_recovers_in_place(settings))

@@ -18,6 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/ports.h"
 #include "base/match.h"
 #include "base/process/child.h"
 #include "base/say.h"
@@ -53,17 +54,9 @@ static bool make_token(char token[TOKEN_BYTES])
 /* Listens on a free port and writes its number to `port`. Returns the socket, or -1 on failure. */
 static int listen_somewhere(char *port, size_t port_bytes)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET};
-    socklen_t size = sizeof address;
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0)
-        return -1;
-    if (bind(fd, (struct sockaddr *)&address, size) != 0 || listen(fd, 4) != 0 ||
-        getsockname(fd, (struct sockaddr *)&address, &size) != 0) {
-        close(fd);
-        return -1;
-    }
-    snprintf(port, port_bytes, "%u", ntohs(address.sin_port));
+    uint16_t number = 0;
+    int fd = ports_listen(4, &number);
+    snprintf(port, port_bytes, "%u", number);
     return fd;
 }
 

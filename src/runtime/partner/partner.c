@@ -16,6 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/ports.h"
 #include "base/background.h"
 #include "runtime/partner/partner_wire.h"
 
@@ -43,15 +44,10 @@ static void find_addresses(struct partner_address *address)
 
 static int open_port(struct partner *partner, struct error *error)
 {
-    struct sockaddr_in any = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_ANY)}};
-    socklen_t length = sizeof any;
-    partner->listen_fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (partner->listen_fd < 0 ||
-        bind(partner->listen_fd, (struct sockaddr *)&any, sizeof any) != 0 ||
-        listen(partner->listen_fd, BACKLOG) != 0 ||
-        getsockname(partner->listen_fd, (struct sockaddr *)&any, &length) != 0)
+    uint16_t port;
+    if ((partner->listen_fd = ports_listen(BACKLOG, &port)) < 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "cannot listen for copies of shards");
-    partner->address.port = ntohs(any.sin_port);
+    partner->address.port = port;
     find_addresses(&partner->address);
     if (getrandom(&partner->address.token, sizeof partner->address.token, 0) !=
         sizeof partner->address.token)
