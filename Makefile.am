@@ -33,6 +33,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/benchmarks.md \
 	doc/developers/check.md doc/developers/checkpoints.md \
 	doc/developers/copies.md \
+	doc/developers/job-steps.md \
 	doc/developers/files.md \
 	doc/developers/kept.md \
 	doc/developers/blame.md \
@@ -74,6 +75,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/security.md \
 	doc/users/sharded.md \
 	doc/users/slurm.md \
+	doc/users/srun.md \
 	doc/users/start.md \
 	doc/users/support.md \
 	doc/users/torchrun.md \

@@ -16,7 +16,7 @@ env | grep -vE '^(ONWARD_|LD_PRELOAD=|_=|SHLVL=|OLDPWD=|SLURM_(STEP_?ID|TASK_PID
 grep Cpus_allowed_list /proc/self/status; cat; exit $((SLURM_PROCID + 3))
 END
 submit_training lines -N 3 --ntasks-per-node=1 -c 2 --no-kill <<END
-export ONWARD_PORTS=15000-15020
+export ONWARD_PORTS=15000-15499
 for word in '' onward; do
     echo input | \$word srun -N 2 -n 2 -w 'n[1-2]' --label sh '$work/shows' >"shown.\$word" 2>/dev/null; echo "status \$?" >>"shown.\$word"
     \$word srun --no-such-option true 2>"refused.\$word"; echo "status \$?" >>"refused.\$word"
@@ -33,7 +33,7 @@ grep -v '^onward: ' refused.onward | diff refused. - || fail "a wrong option get
 
 for node in n0 n1; do
     on $node "ss -Hltnp | grep -E 'onward-|prte' | grep -v 127.0.0.1" >"$work/ports.log" || fail "onward has no port on $node"
-    ! grep -vE ':150[012][0-9] ' "$work/ports.log" || fail "onward listens outside of ONWARD_PORTS on $node"
+    ! grep -vE ':15[0-4][0-9][0-9] ' "$work/ports.log" || fail "onward listens outside of ONWARD_PORTS on $node"
 done
 
 lose lines n1

@@ -148,10 +148,17 @@ int listen_open(struct listener *listener, const char *peer, struct error *error
     int family = -1;
     static const char *const variables[] = {PORTS_VARIABLE, "ONWARD_UDP_PORTS"};
     struct port_range range = {0, 0};
+    if (ports_read(PORTS_VARIABLE, &range) && range.first > 0 &&
+        range.last - range.first + 1 < PORTS_LEAST)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         PORTS_VARIABLE "=%.40s: expected at least %d ports",
+                         getenv(PORTS_VARIABLE), PORTS_LEAST);
     for (size_t i = 0; i < sizeof variables / sizeof *variables; i++)
         if (!ports_read(variables[i], &range))
-            return error_set(error, ONWARD_ERR_INPUT, "%s=%.40s: " PORTS_EXPECTED, variables[i], getenv(variables[i]));
-    for (long port = range.first; got == (ssize_t)sizeof listener->token && family < 0 && port <= range.last; port++) {
+            return error_set(error, ONWARD_ERR_INPUT, "%s=%.40s: " PORTS_EXPECTED, variables[i],
+                             getenv(variables[i]));
+    for (long port = range.first;
+         got == (ssize_t)sizeof listener->token && family < 0 && port <= range.last; port++) {
         if (listener->fd >= 0)
             close(listener->fd);
         family = peer ? open_everywhere(listener, (uint16_t)port) : open_loopback(listener);

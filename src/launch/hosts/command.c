@@ -237,24 +237,30 @@ static void add_mapping(struct list *list, const struct command_settings *settin
     }
 }
 
-/* PRRTE names its ports as it names its keepalive. */
+/* mpirun takes every port that it is given, so each start gets a few from the range's beginning.
+ * MPI gets the rest. PRRTE names its ports as it names its keepalive. */
 static void add_ports(struct list *list, const struct command_hosts *over)
 {
+    enum { MPIRUN_PORTS = 8, WINDOWS = 25, BEFORE_MPI = MPIRUN_PORTS * WINDOWS };
     char name[COMMAND_PREFIX_BYTES + 32], text[32];
     struct port_range range = {0, 0};
     const char *prefix = list->dialect->keepalive ? list->dialect->keepalive : over->keepalive;
     if (!ports_read(PORTS_VARIABLE, &range) || range.first == 0)
         return;
-    snprintf(text, sizeof text, "%u", range.first);
+    snprintf(text, sizeof text, "%u", range.first + BEFORE_MPI + 0u);
     add_default(list, "--mca", "btl_tcp_port_min_v4", text);
-    snprintf(text, sizeof text, "%u", range.last - range.first + 1u);
+    snprintf(text, sizeof text, "%u", range.last - range.first + 1u - BEFORE_MPI);
     add_default(list, "--mca", "btl_tcp_port_range_v4", text);
+    add_default(list, "--mca", "btl_tcp_disable_family",
+                "6"); /* IPv6 would take ports of its own. */
     snprintf(name, sizeof name, "%s_dynamic_ipv4_ports", *prefix ? prefix : "oob_tcp");
     if (has_argument(list->settings, name))
         return;
     add(list, list->dialect->parameter);
     add_text(list, "%s", name);
-    add_text(list, "%u-%u", range.first, range.last);
+    unsigned first =
+        range.first + (unsigned)((getpid() + over->incarnation) % WINDOWS) * MPIRUN_PORTS;
+    add_text(list, "%u-%u", first, first + MPIRUN_PORTS - 1);
 }
 
 static void add_place(struct list *list, const struct command_settings *settings)

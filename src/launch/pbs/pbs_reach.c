@@ -18,8 +18,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/ports.h"
 #include "base/match.h"
+#include "base/ports.h"
 #include "base/process/child.h"
 #include "base/say.h"
 #include "launch/pbs/pbs.h"

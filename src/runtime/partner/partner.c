@@ -16,8 +16,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/ports.h"
 #include "base/background.h"
+#include "base/ports.h"
 #include "runtime/partner/partner_wire.h"
 
 enum { BACKLOG = 1024, STOP_LIMIT_S = 2 };
