@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/say.h"
+#include "cli/start/script_start.h"
 #include "cli/start/start.h"
 #include "core/supervisor/requeue_budget.h"
 #include "host/keeper/succession.h"
@@ -82,7 +83,8 @@ void next_job_warn(const struct task_record *record)
     bool has_spare = start_is_world(record) && strchr(record->hosts, ',') &&
                      hosts_text_slots(record->hosts, 0, &slots, NULL) == ONWARD_OK &&
                      slots > record->workers;
-    if (has_spare && batch && batch->check_spare)
+    /* A job step shows its nodes later (launch/job_step/job_step.c). */
+    if (has_spare && !script_start_has_job_step(record) && batch && batch->check_spare)
         batch->check_spare();
 }
 

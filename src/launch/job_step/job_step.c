@@ -249,6 +249,10 @@ void job_step_take_tasks(struct job_step *step, uint32_t host, const json_t *mes
         layout_take_hosts(layout, hosts);
     for (uint32_t rank = 0; rank < layout->rank_count; rank++) /* The user may have changed -N. */
         layout->ranks[rank].position %= layout->node_count;
+    const struct batch_system *batch = batch_now();
+    if (step->start_count == 1 && layout->node_count < step->task->places->count && batch &&
+        batch->check_spare)
+        batch->check_spare();
     note_nodes(step);
 }
 

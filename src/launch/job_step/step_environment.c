@@ -12,24 +12,14 @@
 /* A key stays where it is, because onward's variables travel to all hosts. */
 static bool may_be_changed(const char *pair)
 {
-    static const char *const changed[] = {"SLURM",
-                                          "SRUN_",
-                                          "PMI",
-                                          "OMPI_",
-                                          "PRTE_",
-                                          "ONWARD_",
-                                          "CHANNEL_OF_",
-                                          "KEEPER_OF_",
-                                          "CUDA_VISIBLE_",
-                                          "ROCR_VISIBLE_",
-                                          "GPU_DEVICE_",
-                                          "ZE_AFFINITY_",
-                                          "UCX_MEM_EVENTS=",
-                                          "HWLOC_PLUGINS_",
-                                          "IPATH_NO_BACK",
-                                          "SLINGSHOT_",
-                                          NULL};
-    return begins_with_any(pair, changed) && !begins_with(pair, "SLURM_JWT=");
+    static const char *const changed[] = {
+        "SLURM",           "SRUN_",          "PMI",           "OMPI_",       "PRTE_",
+        "ONWARD_",         "CUDA_VISIBLE_",  "ROCR_VISIBLE_", "GPU_DEVICE_", "ZE_AFFINITY_",
+        "UCX_MEM_EVENTS=", "HWLOC_PLUGINS_", "IPATH_NO_BACK", "SLINGSHOT_",  NULL};
+    size_t name_bytes = strcspn(pair, "="), ending_bytes = strlen("_OF_ONWARD");
+    bool is_own =
+        name_bytes > ending_bytes && begins_with(pair + name_bytes - ending_bytes, "_OF_ONWARD");
+    return (is_own || begins_with_any(pair, changed)) && !begins_with(pair, "SLURM_JWT=");
 }
 
 int step_environment_keep(struct error *error)
