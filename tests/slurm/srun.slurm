@@ -32,7 +32,7 @@ grep -q '^1: input$' shown. && grep -q '^status 4$' shown. || fail "srun itself 
 grep -v '^onward: ' refused.onward | diff refused. - || fail "a wrong option gets another answer than srun's"
 
 for node in n0 n1; do
-    on $node "ss -Hltnp | grep -E 'onward-|prte' | grep -v 127.0.0.1" >"$work/ports.log" || fail "onward has no port on $node"
+    on $node "ss -Hltnp | grep -E ' 0.0.0.0:[0-9].*(onward-|prte)'" >"$work/ports.log" || fail "onward has no port on $node"
     ! grep -vE ':15[0-4][0-9][0-9] ' "$work/ports.log" || fail "onward listens outside of ONWARD_PORTS on $node"
 done
 
