@@ -9,6 +9,7 @@ unit_tests += \
 	tests/unit/core/test_roll \
 	tests/unit/core/test_salvage \
 	tests/unit/core/test_shards \
+	tests/unit/core/test_storage \
 	tests/unit/core/test_sumplan \
 	tests/unit/core/test_blame \
 	tests/unit/core/test_verdict

@@ -213,6 +213,23 @@ START_TEST(a_kill_does_not_change_the_outcome)
 }
 END_TEST
 
+START_TEST(a_sweep_lasts_while_a_keeper_waits_for_dying_processes)
+{
+    run_with(4);
+    is_silent[1] = true;
+    end_with(OUTCOME_SILENT);
+    assert_after(DO_KILL_MPIRUN, 0);
+    for (double begun_s = now_s; now_s < begun_s + 100; turn()) {
+        tell(SUPERVISOR_HOST_HEARD, 1, false);
+        tell(SUPERVISOR_HOST_DELAYED, 1, false);
+    }
+    ck_assert_int_eq(s.hosts[1].state, HOST_SWEEPING);
+    for (double begun_s = now_s; now_s < begun_s + 21; turn())
+        tell(SUPERVISOR_HOST_HEARD, 1, false);
+    ck_assert_int_ne(s.hosts[1].state, HOST_SWEEPING);
+}
+END_TEST
+
 START_TEST(a_complete_task_beats_an_error_and_an_interrupt)
 {
     run_with(4);
@@ -360,6 +377,7 @@ int main(void)
     tcase_add_loop_test(tests, a_failure_that_repeats_ends_the_task, 0, 2);
     tcase_add_loop_test(tests, the_first_outcome_in_the_list_counts, 0, 2);
     tcase_add_test(tests, a_kill_does_not_change_the_outcome);
+    tcase_add_test(tests, a_sweep_lasts_while_a_keeper_waits_for_dying_processes);
     tcase_add_loop_test(tests, a_complete_task_beats_an_error_and_an_interrupt, 0, 2);
     tcase_add_loop_test(tests, mpirun_gets_settle_s_to_exit_unless_members_still_write, 0, 2);
     tcase_add_loop_test(tests, a_stop_is_enforced_in_time, 0, sizeof stops / sizeof *stops);
