@@ -274,6 +274,24 @@ def lasting_workers_and_late_optimizer():
     return model
 
 
+def lasting_workers_in_a_generator():
+    """The copy from the outer loop's top gives the sampler a later epoch before its batches are skipped."""
+    model, optimizer = begin()
+    sampler = DistributedSampler(Augmented(36), 1, 0)
+    loader = Lasting(sampler.dataset, 4, sampler=sampler, num_workers=1)
+
+    def steps():
+        for epoch in range(4):
+            sampler.set_epoch(epoch)
+            for x in loader:
+                yield update(model, optimizer, x)
+
+    losses = []
+    for loss in steps():
+        losses.append(loss)
+    return model, losses
+
+
 def logger_for_a_while():
     """A new start repeats the step that adds the handler, and skips the one that removes it."""
     model, optimizer = begin()

@@ -13,7 +13,8 @@ SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_fo
     thread_serves saves_in_the_background persistent_stream thread_drains_generator executor_prefetches
     steps_by_map lasting_workers_by_next labels_from_a_changing_model late_expressions
     expression_for_three_epochs expressions_share_a_generator zip_of_endless_loaders
-    zip_of_endless_workers lasting_workers_and_late_optimizer logger_for_a_while""".split()
+    zip_of_endless_workers lasting_workers_and_late_optimizer logger_for_a_while
+    lasting_workers_in_a_generator""".split()
 
 
 @pytest.mark.parametrize("shape", SHAPES)

@@ -462,7 +462,8 @@ class Iterators:
         while record.count < goal:
             if record.count in notes:
                 generators.write(record.list_generators(), notes[record.count][1])
-            _set_epochs(record.samplers, epochs.get(record.count, []))
+            since = max((each for each in epochs if each <= record.count), default=0)
+            _set_epochs(record.samplers, epochs.get(since, []))  # A load may have brought a later epoch.
             end = min(each for each in (goal, record.count + _RUN, *notes, *epochs) if each > record.count)
             if not self._take_run(iterator, records, end - record.count if self.loaders.to_skip else 1):
                 raise Mismatch(f"{record.name} ends after {record.count} items, and had {goal} in the first "
