@@ -26,7 +26,8 @@ def strike(made, draw, restored, saved):
 def test_ends_equal_or_was_warned_of(task, tmp_path, seed):
     source, kinds, may_be_named = compose(seed)
     (tmp_path / "composed.py").write_text(source)
-    made, draw = task(f"{tmp_path}/composed.run"), random.Random(seed)
+    # With the composer's own numbers, the kind of loop would decide the step of the first strike.
+    made, draw = task(f"{tmp_path}/composed.run"), random.Random(f"strikes of {seed}")
     expected = made.run_plain()
     first = strike(made, draw, 0, draw.randrange(2, 11))
     story = " ".join(kinds) + first.story
