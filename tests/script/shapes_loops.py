@@ -83,6 +83,19 @@ def generator_of_epochs():
     return model, seen
 
 
+def generator_with_epochs():
+    def run():
+        for epoch in range(4):
+            for x in DataLoader(Items(36), 4, shuffle=True):
+                yield epoch, update(model, optimizer, x)
+
+    model, optimizer = begin()
+    seen = []
+    for each in run():
+        seen.append(each)
+    return model, seen
+
+
 def generator_in_list():
     def run():
         for _ in range(4):

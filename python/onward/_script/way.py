@@ -21,6 +21,7 @@ class Event(enum.Enum):
     TOP = "of another turn than the goal's"
     GOAL_TOP = "of the goal's turn"
     EARLY_GOAL_TOP = "the same, before the loop has trained: the turns so far have all run"
+    GOAL_RESUMED = "the loop's generator goes on within the goal's turn"
     CHOSEN = "a step has ended"
     END = "the loop has ended"
 
@@ -44,6 +45,7 @@ _TRANSITIONS: Dict[Tuple[Course, Event], Tuple[Course, Action]] = {
     (Course.BEHIND, Event.TOP): (Course.BEHIND, Action.RUN),
     (Course.BEHIND, Event.GOAL_TOP): (Course.THERE, Action.LOAD_TURN),
     (Course.BEHIND, Event.EARLY_GOAL_TOP): (Course.THERE, Action.RUN),
+    (Course.BEHIND, Event.GOAL_RESUMED): (Course.THERE, Action.RUN),
     (Course.BEHIND, Event.CHOSEN): (Course.SKIPPING, Action.RUN),
     (Course.BEHIND, Event.END): (Course.BEHIND, Action.FAIL_SHORT),
     (Course.SKIPPING, Event.TOP): (Course.THERE, Action.LOAD_TURN),
@@ -79,6 +81,8 @@ class Way:
         if loop.course is Course.STRAY and stack[-2].course is Course.THERE and depth < len(self.goals) \
                 and self.goals[depth]["key"] == loop.key:
             loop.course, loop.goal = Course.BEHIND, self.goals[depth]
+            if loop.turn == loop.goal["turn"] and depth + 1 < len(self.goals):
+                advance(loop, Event.GOAL_RESUMED)
 
     def choose(self, stack: List[Any]) -> None:
         """A step has ended."""
