@@ -44,9 +44,10 @@ touch too-early
 END
 shortened=$job
 # Only one process can trace the shell, so the second line must stop before the warning.
-submit untraced -N 1 -n 2 --time=2 --signal=B:USR1@40 <<END
-onward mpirun --requeue -n 1 sleep 5 &
-sleep 1
+submit untraced -N 1 -n 2 --time=2 <<END
+#SBATCH --signal=B:USR1@40
+onward mpirun --requeue -n 1 sh -c 'touch traced; sleep 5' &
+until [ -e traced ]; do sleep 0.1; done
 $line
 touch too-early
 END

@@ -10,7 +10,7 @@
 #include "apps/gang/gang_logs.h"
 #include "host/setup/stored_input.h"
 
-enum { VARIABLES = 21, RUN_BYTES = 4000, VARIABLE_BYTES = RUNNER_PATH_BYTES + 64 };
+enum { VARIABLES = 26, RUN_BYTES = 4000, VARIABLE_BYTES = RUNNER_PATH_BYTES + 64 };
 
 static char one_thread[] = "OMP_NUM_THREADS=1";
 static char handles_errors[] = "TORCH_NCCL_ASYNC_ERROR_HANDLING=1";
@@ -72,6 +72,33 @@ static int set_device(struct gang_command *command, int place, uint32_t local_ra
     return place;
 }
 
+/* A rank would inherit the numbers of onward's own job step. It gets those of `srun torchrun', or
+ * of `srun python' if the job has a task for each rank. Returns the next free place. */
+static int set_slurm(struct gang_command *command, int place, const struct gang_order *order)
+{
+    const char *tasks = getenv("SLURM_NTASKS"), *per_node = getenv("SLURM_NTASKS_PER_NODE");
+    bool is_task = per_node ? strtoul(per_node, NULL, 10) == order->local_world_size
+                            : tasks && strtoul(tasks, NULL, 10) == order->world_size;
+    bool stays = order->group_world_size == 1 && (!is_task || getenv("SLURM_STEP_ID"));
+    uint32_t count = is_task ? order->world_size : order->group_world_size;
+    const struct {
+        const char *name;
+        uint32_t value;
+    } numbers[] = {{"SLURM_PROCID", is_task ? order->name.id : order->group_rank},
+                   {"SLURM_LOCALID", is_task ? order->local_rank : 0},
+                   {"SLURM_NODEID", order->group_rank},
+                   {"SLURM_NTASKS", count},
+                   {"SLURM_NPROCS", count}};
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
+        const char *name = numbers[i].name, *inherited = getenv(name);
+        if (inherited && stays)
+            set_text(command, place++, name, inherited);
+        else if (inherited)
+            snprintf(command->variables[place++], VARIABLE_BYTES, "%s=%u", name, numbers[i].value);
+    }
+    return place;
+}
+
 /* Sets torchrun's variables, with one role for all ranks, and then onward's own. Returns their
  * number, which is the same for each order. */
 static int set_variables(struct gang_command *command, const struct gang_order *order)
@@ -105,6 +132,7 @@ static int set_variables(struct gang_command *command, const struct gang_order *
     set_text(command, count++, "TORCHELASTIC_USE_AGENT_STORE", "False");
     snprintf(command->variables[count++], VARIABLE_BYTES, "ONWARD_RESTART_DIR=%s/restart",
              command->run);
+    count = set_slurm(command, count, order);
     return settings->has_virtual_ranks ? set_device(command, count, order->local_rank) : count;
 }
 

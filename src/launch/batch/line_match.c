@@ -1,5 +1,6 @@
-/* line_match.c - see line_match.h. A word is split into fields, as a shell and an option parser would
- * split it. Two fields match by the name before them, or if they differ only in passing parts. */
+/* line_match.c - see line_match.h. A word is split into fields, as a shell and an option parser
+ * would split it. Two fields match by the name before them, or if they differ only in passing
+ * parts. */
 #include "launch/batch/line_match.h"
 
 #include <ctype.h>
@@ -92,7 +93,7 @@ static size_t measure_random(const struct line_origin *origin, const char *at)
 static bool shows_time(const char *stamp, const char *format, time_t first_s, time_t last_s)
 {
     char text[STAMP_BYTES];
-    struct tm parts;
+    struct tm parts = {0};
     for (time_t time_s = first_s; time_s <= last_s; time_s++)
         for (int is_utc = 0; is_utc < 2; is_utc++)
             if ((is_utc ? gmtime_r : localtime_r)(&time_s, &parts) &&
@@ -270,7 +271,8 @@ char *line_move_word(const struct line_origins *origins, const char *was)
     for (const char *field = was, *at = was; *at;) {
         uint32_t index = 0;
         bool may_be = nodes->count > 0 && may_be_address(field, at);
-        size_t list = may_be && origins->was.nodes.count > 1 ? measure_node_list(&origins->was, at) : 0;
+        size_t list =
+            may_be && origins->was.nodes.count > 1 ? measure_node_list(&origins->was, at) : 0;
         size_t node = may_be ? measure_node(&origins->was, at, &index) : 0;
         if (list > 0 || (node > 0 && at[node] != '/')) {
             fputs(list ? origins->is.node_list : nodes->list[index % nodes->count].name, word);
@@ -311,7 +313,8 @@ char *line_replace_label(const char *word, const char *is, const char *kept)
         return NULL;
     for (const char *at = word; *at;) {
         bool is_label = length > 0 && (at == word || at[-1] == '/' || strchr(separators, at[-1])) &&
-                        begins_with(at, is) && (at[length] == '/' || strchr(separators, at[length]));
+                        begins_with(at, is) &&
+                        (at[length] == '/' || strchr(separators, at[length]));
         fwrite(is_label ? kept : at, 1, is_label ? strlen(kept) : 1, stream);
         at += is_label ? length : 1;
     }
