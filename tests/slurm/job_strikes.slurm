@@ -6,12 +6,12 @@
 # shellcheck source=tests/mpi/lib/torchrun.sh
 . "$srcdir/tests/mpi/lib/torchrun.sh"
 strikes=${STRIKES:-6}
-export SLURM_MORE=KillWait=30 STEPS=$((strikes * 25 + 90))
+export SLURM_MORE=KillWait=30 STEPS=$((strikes * 25 + 40))
 start_slurm 3
 under_torchrun
 mkdir "$outputs/job"
 echo 1 >"$CUES/slow"
-submit job -N 2 --ntasks-per-node=1 -c 2 --time=1 --no-kill --open-mode=append <<END
+submit job -N 2 --ntasks-per-node=1 -c 2 --time=$((strikes > 0 ? 1 : 30)) --no-kill --open-mode=append <<END
 cd '$outputs/job'
 export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 CUES='$CUES' STEPS=$STEPS GLOO_SOCKET_IFNAME=eth0 OMP_NUM_THREADS=1
 first=\$(scontrol show hostnames | head -n 1)
@@ -51,10 +51,15 @@ done
 for place in 2 1; do
     trains
     node=$(at_login scontrol show hostnames "'$(record "$job" NodeList)'" | sed -n ${place}p)
+    # The newest copy then has a checkpoint already, for which nobody must wait.
+    [ $place = 2 ] || at_login onward checkpoint "$task" >"$work/checkpoint.log" 2>&1
     known=$saved lost_at=$(now_ms)
     "$lab" crash "$node"
     is_saved "node $place is lost"
     await 120 node_is "$node" down
+    # Slurm repeats a failed kill of a step after a minute, and would hit the next allocation's step of that number.
+    # Its own hold of a requeued job is longer, but start_again lifts it.
+    until [ $(($(now_ms) - lost_at)) -gt 85000 ]; do sleep 1; done
     "$slurm" boot "$node"
     start_again 30
 done

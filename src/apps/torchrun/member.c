@@ -29,6 +29,7 @@
 #include "runtime/member/options.h"
 #include "runtime/state/state.h"
 #include "runtime/worker/worker.h"
+#include "store/checkpoint/checkpoint.h"
 #include "store/rundir/rundir_completion.h"
 
 enum { IDLE_NS = 20000000, FIRST_PAUSE_NS = 250000, MOST_DOUBLINGS = 6, REST_AGAIN_NS = 200000000 };
@@ -580,6 +581,19 @@ static bool follow_step(struct member *member)
     return !member->is_over;
 }
 
+/* The state may have come from copies of a step that has a checkpoint too. No other one follows. */
+static bool has_checkpoint(const struct onward *ow)
+{
+    struct checkpoint_entry *entries = NULL;
+    size_t count = 0;
+    bool is_found = false;
+    if (checkpoint_list(ow->run.path, ow->options.task, &entries, &count, NULL) == ONWARD_OK)
+        for (size_t i = 0; i < count; i++)
+            is_found |= entries[i].usable && entries[i].id.step == ow->complete_step;
+    free(entries);
+    return is_found;
+}
+
 /* The members crowd the remaining hosts, without their scripts. The launcher replaces them once it
  * has another host. */
 static void await_replacement(struct member *member)
@@ -594,9 +608,9 @@ static void await_replacement(struct member *member)
              (long long)ow->complete_step, wait_s);
     if (ow->role.rank == 0)
         onward_warn(ow, text);
+    bool was_saved = ow->complete_step == 0 || has_checkpoint(ow);
     for (; poll_task(member); sleep_ns(IDLE_NS)) {
-        bool is_saved = ow->complete_step == 0 || epoch_action(ow)->source == SOURCE_CHECKPOINT ||
-                        ow->state->copies.saved_step >= ow->complete_step;
+        bool is_saved = was_saved || ow->state->copies.saved_step >= ow->complete_step;
         mark_place(ow, BEAT_FINAL);
         rest(member, !is_saved);
         if (member->is_stopped ||
