@@ -144,4 +144,12 @@ allocate 7 0
 rm -r onward-runs/.jobs-*
 allocate 7 1; says 'task work-7 goes on'
 
+story older_gang <<END
+onward gang --requeue \$NAME --standalone --no-python work a
+END
+touch stop.a
+allocate 7 0 NAME=--task=work-7-0badcafe
+rm -r onward-runs/.jobs-*
+allocate 7 1 NAME=; says 'task work-7-0badcafe goes on'
+
 [ $failures = 0 ]
