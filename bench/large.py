@@ -56,10 +56,14 @@ def control_group() -> Iterator[Tuple[Path, Tuple[str, str]]]:
 
 
 class Run:
-    """Trains for `seconds` from the first step on, and kills a rank at the times `kills_s`."""
+    """Trains for `seconds` from the first step on, or until `saves` states are saved.
+
+    It kills a rank at the times `kills_s`.
+    """
 
     def __init__(self, options: argparse.Namespace, launcher: List[str], seconds: float, save_steps: int = 0,
-                 kills_s: Tuple[float, ...] = ()) -> None:
+                 kills_s: Tuple[float, ...] = (), saves: float = math.inf) -> None:
+        self._saves = saves
         self.notes: List[Note] = []
         self.peak_gb = 0.0
         self.saved_s: Dict[int, float] = {}  # when each saved step could first be restored
@@ -81,7 +85,7 @@ class Run:
 
     def _follow(self, group: Path, names: Tuple[str, str], seconds: float, kills_s: List[float]) -> None:
         limit_s = now_s() + START_LIMIT_S
-        while not self.notes or now_s() < self.notes[0].time_s + seconds:
+        while not self.notes or now_s() < self.notes[0].time_s + seconds and len(self.saved_s) < self._saves:
             if self._job.poll() is not None or not self.notes and now_s() > limit_s:
                 sys.exit(f"a job does not train:\n{(self._folder / 'output').read_text()[-4000:]}")
             time.sleep(LOOK_S)
@@ -115,7 +119,8 @@ class Run:
     def standstill_s(self) -> float:
         times_s = self.step_times_s()
         usual_s = statistics.median(time_s for step, time_s in times_s.items() if step not in self.saved_s)
-        return statistics.median(times_s[step] - usual_s for step in self.saved_s if step in times_s)
+        return statistics.median([times_s[step] - usual_s for step in self.saved_s if step in times_s]
+                                 or [math.nan])
 
     def losses_s(self) -> List[float]:
         """For the end of each step, the age of the newest state that a restart could have."""
@@ -149,8 +154,8 @@ def measure(options: argparse.Namespace) -> None:
               f"steps {sorted(run.saved_s)}", flush=True)
 
     report("onward", Run(options, onward, options.calm))
-    probe_steps = math.ceil(options.probe / step_s)
-    probe = Run(options, TORCHRUN, (PROBED_SAVES + 0.9) * probe_steps * step_s * 1.15, probe_steps)
+    probe_steps = max(2, math.ceil(options.probe / step_s))
+    probe = Run(options, TORCHRUN, START_LIMIT_S, probe_steps, saves=PROBED_SAVES)
     report(f"async_save every {probe_steps} steps", probe)
     ends_s = {each.step: each.time_s for each in probe.notes}
     write_s = statistics.median(time_s - ends_s[step] for step, time_s in probe.saved_s.items())

@@ -18,7 +18,7 @@ VERSION = 2
 WELCOME, GO, SAVE, WITNESS = 1, 2, 3, 4
 ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED, ENDS = range(16, 27)
 IN_NEW_STEP, IN_REPEATED_SETUP, IN_RESTORE = range(3)  # where a script fails
-SAVED_NOTHING, SAVED_STATE, SAVED_TABLE = range(3)
+SAVED_NOTHING, SAVED_STATE, SAVED_TABLE, FOUND_NO_ROOM = range(4)
 _TEXT_BYTES = 960
 
 # A member may be held up by a slow disk, or by a rank that needs this one first.

@@ -1,5 +1,6 @@
 """Makes the light copies of a script's loops, and writes its snapshot when the member asks."""
 import contextlib
+import errno
 import json
 import struct
 import time
@@ -131,8 +132,14 @@ class Saver:
                         "chance": self._start.chance.record, "learned": sorted(rewriting.learned),
                         "model": tensors, **checks}
             head = json.dumps(manifest, separators=(",", ":"), check_circular=False).encode()
-            is_under_way = self._transfer.begin(target, (head, files.note(step)), blobs,
-                                                self._list_updated() if has_gpu else set())
+            texts, updated = (head, files.note(step)), self._list_updated() if has_gpu else set()
+            try:
+                is_under_way = self._transfer.begin(target, texts, blobs, updated)
+            except OSError as error:
+                if error.errno not in (errno.ENOSPC, errno.EDQUOT):
+                    raise
+                self._start.member.send(member.SAVED, step, code=member.FOUND_NO_ROOM)
+                return
             self._saving_ns = time.monotonic_ns() - begin_ns - self._transfer.once_ns
             for text in (*omissions.describe(capture), *self._describe_running(running), *files.warnings()):
                 self._start.name_unsaved(text)

@@ -380,6 +380,10 @@ static void await_snapshot(struct member *member, int64_t values[MEET_COUNT])
     const struct wire_message *saved = &member->message;
     if (!await_message(member, SCRIPT_SAVED) || saved->head.code == SCRIPT_SAVED_NOTHING)
         return;
+    if (saved->head.code == SCRIPT_FOUND_NO_ROOM) {
+        room_note_full(&member->room, member->file);
+        return;
+    }
     if (saved->size == sizeof member->file->pinned_bytes)
         memcpy(&member->file->pinned_bytes, saved->bytes, saved->size);
     values[MEET_LACKS_SNAPSHOT] = 0;

@@ -41,7 +41,12 @@ enum script_message {
     SCRIPT_ENDS       /* A rank of a job step is about to exit with status 0. */
 };
 
-enum script_saved { SCRIPT_SAVED_NOTHING, SCRIPT_SAVED_STATE, SCRIPT_SAVED_TABLE };
+enum script_saved {
+    SCRIPT_SAVED_NOTHING,
+    SCRIPT_SAVED_STATE,
+    SCRIPT_SAVED_TABLE,
+    SCRIPT_FOUND_NO_ROOM
+};
 
 /* Where and how a script writes its snapshot. */
 struct script_target {

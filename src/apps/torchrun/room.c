@@ -105,6 +105,19 @@ void room_note_kill(struct room *room)
         guess_peak(room);
 }
 
+void room_note_full(struct room *room, const struct snapshot_file *file)
+{
+    char text[WARNING_BYTES];
+    const char *directory = file->tier == STORAGE_NOWHERE
+                                ? room->ow->run.path
+                                : host_room_place(room->ow, file->tier, NULL).directory;
+    snprintf(text, sizeof text, "%.60s has no space left in %.160s", room->ow->host, directory);
+    if (file->tier == STORAGE_NOWHERE)
+        onward_warn(room->ow, text);
+    else
+        error_set(&room->failure, ONWARD_ERR_NO_SPACE, "%s", text);
+}
+
 static uint64_t with_growth(uint64_t bytes)
 {
     return bytes + bytes / GROWTH_DIVISOR + GROWTH_BYTES;

@@ -36,6 +36,8 @@ int room_open_spill(struct room *room, bool *has_disk);
 void room_watch(struct room *room, pid_t script);
 /* Call this if SIGKILL has ended the script. After a kill for memory the next start takes none. */
 void room_note_kill(struct room *room);
+/* Call this if the script has found the file's disk full. */
+void room_note_full(struct room *room, const struct snapshot_file *file);
 
 /* Returns whether this member needs a new plan, for a part of that size; 0: it is unknown. */
 bool room_wants_plan(const struct room *room, uint64_t part_bytes);

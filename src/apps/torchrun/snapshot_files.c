@@ -138,12 +138,13 @@ struct snapshot_file *snapshot_files_add(struct snapshot_files *files, enum stor
 }
 
 /* Cutting a file frees its pages at once, although the script still maps them. A file that has lost
- * its own name is a checkpoint's shard by now, and must stay whole. */
+ * its own name may be a checkpoint's shard by now, and must stay whole. */
 void snapshot_files_release(struct snapshot_files *files, enum storage_tier kept)
 {
     for (struct snapshot_file *file = files->list; file < files->list + SNAPSHOT_MOST_FILES;
          file++) {
-        if (file->tier == kept || !is_free(files, file, true))
+        if (!file->path[0] || (file->tier == kept && access(file->path, F_OK) == 0) ||
+            !is_free(files, file, true))
             continue;
         unmap(file);
         if (unlink(file->path) == 0 && file->is_in_memory && ftruncate(file->fd, 0) != 0)

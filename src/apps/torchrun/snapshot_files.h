@@ -48,7 +48,8 @@ struct snapshot_file *snapshot_files_find(struct snapshot_files *files, enum sto
  * part_bytes, unless that is 0. */
 struct snapshot_file *snapshot_files_add(struct snapshot_files *files, enum storage_tier tier,
                                          uint64_t part_bytes, struct error *error);
-/* Gives up the free files of all tiers but `kept`, which may be STORAGE_TIER_COUNT. */
+/* Gives up the free files of all tiers but `kept`, which may be STORAGE_TIER_COUNT. So it does
+ * with a file that somebody has removed, as systemd does at a logout. */
 void snapshot_files_release(struct snapshot_files *files, enum storage_tier kept);
 /* Maps all that the script has written. */
 int snapshot_file_map(struct snapshot_file *file, uint64_t *file_bytes, struct error *error);

@@ -2,6 +2,7 @@ mpi_tests += \
 	tests/mpi/torchrun/script.mpi \
 	tests/mpi/torchrun/script_drill.mpi \
 	tests/mpi/torchrun/script_ends.mpi \
+	tests/mpi/torchrun/script_full.mpi \
 	tests/mpi/torchrun/script_generated.mpi \
 	tests/mpi/torchrun/script_hangs.mpi \
 	tests/mpi/torchrun/script_no_room.mpi \

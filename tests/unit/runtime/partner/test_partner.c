@@ -206,7 +206,7 @@ START_TEST(those_who_send_at_once_all_arrive)
     }
     for (uint32_t i = 0; i < WORKERS; i++)
         partner_send(workers[i], &address, 1, &ids[i], -1,
-                     (struct partner_turn){WORKERS - 1, state.dims[0] * sizeof(double)});
+                     (struct partner_turn){WORKERS - 1, state.dims[0] * sizeof(double), false});
     for (uint32_t i = 0; i < WORKERS; i++) {
         ck_assert_int_eq(await_end(workers[i]), PARTNER_IDLE);
         ids[i].is_partner = 1;
