@@ -1,6 +1,6 @@
 """A large state under `onward torchrun`, beside the same script with async_save under torchrun:
 
-    python3 bench/large.py BUILD [--case sleep|fsdp] [--gb GB] [--calm SECONDS] [--kills COUNT] [--between SECONDS]
+    python3 bench/large.py BUILD [--case sleep|fsdp] [OPTION...]
 
 It needs the right to make a control group below its own. doc/developers/benchmarks.md has the method.
 """
@@ -149,9 +149,9 @@ def measure(options: argparse.Namespace) -> None:
         losses_s = run.losses_s()
         print(f"{name}: standstill {run.standstill_s():.2f} s for a copy; {run.peak_gb:.2f} GB, "
               f"{(run.peak_gb - plain.peak_gb) / state_gb:.2f} times the state more; time "
-              f"{run.mean_step_s() / step_s:.3f} x, in the second half {run.mean_step_s(0.5) / step_s:.3f} x; a "
-              f"kill loses at most {max(losses_s):.0f} s, on average {statistics.mean(losses_s):.0f} s; saved "
-              f"steps {sorted(run.saved_s)}", flush=True)
+              f"{run.mean_step_s() / step_s:.3f} x, in the second half "
+              f"{run.mean_step_s(0.5) / step_s:.3f} x; a kill loses at most {max(losses_s):.0f} s, on average "
+              f"{statistics.mean(losses_s):.0f} s; saved steps {sorted(run.saved_s)}", flush=True)
 
     report("onward", Run(options, onward, options.calm))
     probe_steps = max(2, math.ceil(options.probe / step_s))

@@ -1,8 +1,8 @@
 """The script of bench/large.py: large_train.py CASE GB NOTES SAVE_STEPS
 
-Each rank has GB of state. In the case "sleep" every page of it changes in each step, and sleep stands for the GPU.
-The case "fsdp" trains linear layers with FSDP2 and Adam. Unless SAVE_STEPS is 0, the script saves by async_save
-and resumes by itself. The last rank appends "STEP TIME PID" to NOTES after each step.
+Each rank has GB of state. In the case "sleep" each page of it changes in each step, and sleep stands for the
+GPU. The case "fsdp" trains linear layers with FSDP2 and Adam. Unless SAVE_STEPS is 0, the script saves by
+async_save and resumes by itself. The last rank appends "STEP TIME PID" to NOTES after each step.
 """
 import glob
 import os

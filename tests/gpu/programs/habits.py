@@ -15,7 +15,8 @@ from common import double, has, report
 
 device = torch.device("cuda", 1 if has("numbered") else 0)
 torch.manual_seed(0)
-model = nn.Sequential(nn.Linear(16, 300), nn.Dropout(0.1 * has("numbered")), nn.Linear(300, 300), nn.Linear(300, 4))
+model = nn.Sequential(nn.Linear(16, 300), nn.Dropout(0.1 * has("numbered")), nn.Linear(300, 300),
+                      nn.Linear(300, 4))
 model.to(device)
 optimizer = torch.optim.SGD(model.parameters(), 0.01, 0.9)
 x = torch.ones(8, 16, device=device)

@@ -29,10 +29,10 @@ begin_in_group() { # COMMAND...
 }
 # watch_until COMMAND...: notes the most memory of the group meanwhile
 watch_until() {
-    while kill -0 $running 2>/dev/null && ! "$@"; do
+    while kill -0 "$running" 2>/dev/null && ! "$@"; do
         while read -r key bytes; do
-            [ "$key" != $private ] || [ $((bytes >> 20)) -le $most_private_mb ] || most_private_mb=$((bytes >> 20))
-            [ "$key" != $shared ] || [ $((bytes >> 20)) -le $most_shared_mb ] || most_shared_mb=$((bytes >> 20))
+            [ "$key" != $private ] || [ $((bytes >> 20)) -le "$most_private_mb" ] || most_private_mb=$((bytes >> 20))
+            [ "$key" != $shared ] || [ $((bytes >> 20)) -le "$most_shared_mb" ] || most_shared_mb=$((bytes >> 20))
         done <"$group/memory.stat"
         sleep 0.1
     done
@@ -61,7 +61,8 @@ survives() {
     touch "$CUES/kill.22" "$CUES/wait.33"
     PAUSE_S=0.2 begin_in_group "$onward" torchrun --task "$task" "$@" --nproc-per-node 2 "$large" $own_mb $shared_mb 40
     watch_until past "$task" 32
-    has_saved 1 && "$onward" status "$task" | grep -q '^at risk  *a failed process now loses [0-9]* step' || fail "$task: the status lacks the risk"
+    has_saved 1 || fail "$task: the status knows no copy"
+    "$onward" status "$task" | grep -q '^at risk  *a failed process now loses [0-9]* step' || fail "$task: the status lacks the risk"
     "$onward" stop --wait 1 "$task" >/dev/null 2>&1 || true # The request stays.
     rm "$CUES/wait.33"
     watch_until false
