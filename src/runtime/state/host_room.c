@@ -9,7 +9,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "store/copies/local_disk.h"
@@ -18,6 +21,7 @@
 
 /* Other programs write to the local disk too, so copies leave a part of its free space alone. */
 enum { DISK_RESERVE_DIVISOR = 5 };
+enum { MOVED_PIECE_BYTES = 64 << 20 };
 /* Without a note, a script counts as so many times as large as what is restored. */
 enum { ASSUMED_PEAK_FACTOR = 3 };
 
@@ -100,6 +104,54 @@ void host_room_measure(const struct onward *ow, const struct memory_use *use, in
         if (memory < *room && local_is_in_memory(place.directory))
             *room = memory;
     }
+}
+
+static bool copy_bytes(int from, int to)
+{
+    ssize_t sent;
+    while ((sent = sendfile(to, from, NULL, MOVED_PIECE_BYTES)) > 0)
+        if (fdatasync(to) != 0)
+            return false;
+    return sent == 0;
+}
+
+/* All members of the host try each copy. The lock lets one move it, and the others wait. */
+static void move_copy(const char *path, const char *target)
+{
+    char link[PATH_MAX + 16];
+    struct stat status;
+    int from = saved_open(path), to = -1;
+    snprintf(link, sizeof link, "%s.tmp-link", path);
+    if (from >= 0 && flock(from, LOCK_EX) == 0 && lstat(path, &status) == 0 &&
+        S_ISREG(status.st_mode))
+        to = open(target, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (to >= 0) {
+        unlink(link);
+        if (!copy_bytes(from, to) || symlink(target, link) != 0 || rename(link, path) != 0)
+            unlink(target);
+        close(to);
+    }
+    if (from >= 0)
+        close(from);
+}
+
+void host_room_clear(const struct onward *ow)
+{
+    char path[PATH_MAX], target[PATH_MAX];
+    struct saved_place local = handle_place(ow), disk = host_room_place(ow, STORAGE_DISK, NULL);
+    struct memory_use use = memory_look("", 0);
+    struct saved_list list;
+    if (!disk.directory || !local_is_in_memory(local.directory) ||
+        local_is_in_memory(disk.directory) ||
+        host_room_free_memory(&use, host_room_read_peak(ow)) >= 0)
+        return;
+    saved_list(&local, SAVED_COPIES, &list, NULL);
+    for (uint32_t i = 0; i < list.count; i++)
+        if (host_room_make(ow, STORAGE_DISK, target, NULL) == ONWARD_OK &&
+            saved_path(&local, list.files[i].name, path, NULL) == ONWARD_OK &&
+            saved_path(&disk, list.files[i].name, target, NULL) == ONWARD_OK)
+            move_copy(path, target);
+    free(list.files);
 }
 
 int host_room_open_unnamed(const struct onward *ow, enum storage_tier tier, struct error *error)

@@ -27,6 +27,10 @@ int64_t host_room_free_memory(const struct memory_use *use, int64_t peak_bytes);
 void host_room_measure(const struct onward *ow, const struct memory_use *use, int64_t peak_bytes,
                        struct storage_host *host);
 
+/* Moves this host's copies to its local disk, if the script's noted peak needs their memory. Call
+ * this before the restore. A copy that cannot be moved stays. */
+void host_room_clear(const struct onward *ow);
+
 /* Returns an empty file without a name, or -1 with an error. STORAGE_LOCAL stands for memory. */
 int host_room_open_unnamed(const struct onward *ow, enum storage_tier tier, struct error *error);
 /* Returns such a file with `bytes` reserved, or -1 with an error. It lies in memory if
