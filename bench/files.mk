@@ -85,3 +85,8 @@ EXTRA_DIST += bench/trainers.py bench/trainers_train.py
 
 # An unchanged script under onward torchrun; see doc/users/bench.md.
 EXTRA_DIST += bench/scripts.py bench/scripts_train.py bench/large.py bench/large_train.py
+
+# What onward adds to a job step; see doc/users/bench.md. It needs root.
+bench-job-steps: all
+	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/job-steps
+EXTRA_DIST += bench/job-steps

@@ -251,8 +251,7 @@ static void add_ports(struct list *list, const struct command_hosts *over)
     add_default(list, "--mca", "btl_tcp_port_min_v4", text);
     snprintf(text, sizeof text, "%u", range.last - range.first + 1u - BEFORE_MPI);
     add_default(list, "--mca", "btl_tcp_port_range_v4", text);
-    add_default(list, "--mca", "btl_tcp_disable_family",
-                "6"); /* IPv6 has other ports. */
+    add_default(list, "--mca", "btl_tcp_disable_family", "6"); /* IPv6 has other ports. */
     snprintf(name, sizeof name, "%s_dynamic_ipv4_ports", *prefix ? prefix : "oob_tcp");
     if (has_argument(list->settings, name))
         return;
