@@ -166,6 +166,8 @@ class StepMember(member.Member):
         self.facts["start"] = process.plan["number"]
         if self.is_connected:
             self._end_on_exit()
+            if process.is_spawned:
+                self._show_error_on_exit()
         return self.is_connected
 
     def _end_on_exit(self) -> None:
@@ -179,6 +181,18 @@ class StepMember(member.Member):
             plain(status)
 
         vars(os)["_exit"] = exit_at_once
+
+    def _show_error_on_exit(self) -> None:
+        """torch.multiprocessing leaves a rank's exception to the parent, which a restart kills too soon."""
+        plain = sys.exit
+
+        def exit_and_show(status: Any = None) -> NoReturn:
+            error = sys.exc_info()[1]
+            if status and isinstance(error, Exception) and os.getpid() == self._pid:
+                sys.excepthook(type(error), error, error.__traceback__)
+            plain(status)
+
+        vars(sys)["exit"] = exit_and_show
 
     def join(self) -> bool:
         known, found = self._process.known_rank, self._process.find_rank()
@@ -209,9 +223,7 @@ class StepMember(member.Member):
             os.kill(self._pid, 9)
 
     def end(self, exit_status: int) -> None:
-        self._exit_status, hidden = exit_status, getattr(sys.exc_info()[1], "__context__", None)
-        if exit_status and hidden and self.is_connected and self._process.is_spawned:
-            sys.excepthook(type(hidden), hidden, hidden.__traceback__)  # The parent will not come to that.
+        self._exit_status = exit_status
         if exit_status == 0:
             self.send(member.ENDS)
             self.close()
