@@ -41,6 +41,7 @@ python_files = \
 	python/onward/_runtime/runtime.py \
 	python/onward/_runtime/signals.py \
 	python/onward/_runtime/stack_dump.py \
+	python/onward/_runtime/step_ranks.py \
 	python/onward/_runtime/wire.py \
 	python/onward/_script/__init__.py \
 	python/onward/_script/chance.py \

@@ -125,7 +125,7 @@ def _run_in_job_step(process: job_step.Process) -> None:
         vars(sys)["stdout"].reconfigure(line_buffering=True)
     own_member = job_step.StepMember(process)
     start = Start(own_member, process.run)
-    own_member.before_spawn = start.prepare_spawn
+    own_member.before_spawn, own_member.output_shown = start.prepare_spawn, start.output.shown
     _run(start, process.words)
 
 

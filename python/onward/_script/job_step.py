@@ -14,14 +14,14 @@ import re
 import socket
 import sys
 import time
-from typing import Any, Callable, Dict, List, NoReturn, Optional
+from typing import Any, Callable, ContextManager, Dict, List, NoReturn, Optional
 
 from .._ranks.imports import after_import
-from .._runtime import wire
+from .._runtime import step_ranks, wire
 from . import files, member
 
 OPTION = "--job-step"
-_FOLDER, _PARENT, _PROCESS = "ONWARD_JOB_STEP", "ONWARD_PARENT", "ONWARD_PROCESS"
+_PARENT, _PROCESS = "ONWARD_PARENT", "ONWARD_PROCESS"
 _NAMED = "--named="
 _ANSWER_BYTES = 1 << 17
 # The launcher bounds the roll call, and ends the step if a member does not come.
@@ -42,7 +42,7 @@ class Process:
     """`words` are what Python was to run, such as ["-m", "package.train", "--lr", "0.1"]."""
 
     def __init__(self, words: List[str]) -> None:
-        self._folder = os.environ[_FOLDER]
+        self._folder = os.environ[step_ranks.FOLDER_VARIABLE]
         self.run = os.path.dirname(os.path.dirname(self._folder))
         with open(os.path.join(self._folder, "plan.json")) as file:
             self.plan: Dict[str, Any] = json.load(file)
@@ -126,6 +126,7 @@ class StepMember(member.Member):
                           drill=process.plan["drill"], rewound=process.plan["rewound"], name=process.name,
                           previous=process.plan["previous"], start=process.plan["number"])
         self.before_spawn: Callable[[], None] = lambda: None
+        self.output_shown: Callable[[], ContextManager[None]] = contextlib.nullcontext
         if process.known_rank is None:
             self.facts["candidate"] = process.label
         elif not self._report(process.known_rank, len(process.plan["ranks"])):
@@ -133,7 +134,20 @@ class StepMember(member.Member):
                              f"{socket.gethostname()}: expected a container that shares the host's network")
         process.show_to_children(self.is_connected)
         after_import("multiprocessing.popen_spawn_posix", self._hook_spawn)
+        after_import("subprocess", self._hook_commands)
         atexit.register(self._exit)
+
+    def _hook_commands(self, module: Any) -> None:
+        """A Python that a repeated setup starts may be a rank, which would stay muted for ever."""
+        plain = module.Popen._execute_child
+
+        def execute_child(popen: Any, words: Any, *arguments: Any, **options: Any) -> None:
+            is_python = isinstance(words, (list, tuple)) and words and \
+                os.path.basename(os.fsdecode(words[0])).startswith("python")
+            with self.output_shown() if is_python else contextlib.nullcontext():
+                plain(popen, words, *arguments, **options)
+
+        module.Popen._execute_child = execute_child
 
     def _hook_spawn(self, module: Any) -> None:
         """Loading processes are daemons. Any other process may be a rank, and is known by its number."""
@@ -145,7 +159,8 @@ class StepMember(member.Member):
             self.before_spawn()
             os.environ[_PROCESS], self._spawned = str(self._spawned), self._spawned + 1
             try:
-                return plain(popen, child)
+                with self.output_shown():
+                    return plain(popen, child)
             finally:
                 del os.environ[_PROCESS]
 
@@ -153,6 +168,8 @@ class StepMember(member.Member):
 
     def _report(self, rank: int, ranks: int) -> bool:
         process, self._has_reported = self._process, True
+        with files.suspended():
+            step_ranks.mark_as_rank()
         address = process.call_launcher(
             _REPORT_S, kind="rank", rank=rank, ranks=ranks, name=process.name, python=sys.executable,
             parent=process.parent.get("name", ""), program=process.program.encode(errors="replace").decode())

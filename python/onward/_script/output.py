@@ -5,7 +5,7 @@ import os
 import re
 import stat
 import sys
-from typing import List, Sequence, Tuple
+from typing import Iterator, List, Sequence, Tuple
 
 _STREAMS = (1, 2)
 _MOST_BYTES = 1 << 20
@@ -53,6 +53,20 @@ class Output:
         for each in _STREAMS:
             os.dup2(descriptor, each)
         os.close(descriptor)
+
+    @contextlib.contextmanager
+    def shown(self) -> Iterator[None]:
+        """A process that is started in here gets the real streams."""
+        flush()
+        muted = [os.dup(each) for each in _STREAMS[:len(self._real)]]
+        for stream, real in zip(_STREAMS, self._real):
+            os.dup2(real, stream)
+        try:
+            yield
+        finally:
+            for stream, each in zip(_STREAMS, muted):
+                os.dup2(each, stream)
+                os.close(each)
 
     def divert(self) -> None:
         """Sends all further output into memory, where read_diverted() finds it."""

@@ -9,6 +9,7 @@ from typing import Any, Callable, Dict, Optional
 
 import torch
 
+from .._runtime.step_ranks import is_rank
 from .._torch import torch_private
 from . import open_files
 from .rows import Calls, cached, find_row
@@ -195,9 +196,9 @@ _CHILD = "is a running child process, whose state onward cannot copy"
 _UNFINISHED = "is unfinished, and a copy cannot hold its work"
 # Each function returns why a copy lacks the object as it is now, or nothing.
 _COMPLAINTS: Dict[Any, Callable[[Any], Any]] = {
-    "subprocess.Popen": lambda child: child.poll() is None and _CHILD,
+    "subprocess.Popen": lambda child: child.poll() is None and not is_rank(child.pid) and _CHILD,
     "multiprocessing.BaseProcess": lambda child: not child._closed and child._popen and child.is_alive()
-    and _CHILD,
+    and not is_rank(child.pid) and _CHILD,
     "multiprocessing.BaseProxy": lambda _: "stands for an object that another process has",
     "mmap.mmap": lambda mapping: open_files.is_too_large(mapping)
     and "is a mapping that is too large to copy",

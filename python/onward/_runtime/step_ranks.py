@@ -1,0 +1,17 @@
+"""Tells which processes of this host are ranks of a job step. One rank may be the child of another."""
+import os
+import socket
+
+FOLDER_VARIABLE = "ONWARD_JOB_STEP"
+
+
+def _mark_of(process: int) -> str:
+    return os.path.join(os.environ[FOLDER_VARIABLE], f"rank.{socket.gethostname()}.{process}")
+
+
+def mark_as_rank() -> None:
+    os.close(os.open(_mark_of(os.getpid()), os.O_WRONLY | os.O_CREAT, 0o666))
+
+
+def is_rank(process: int) -> bool:
+    return FOLDER_VARIABLE in os.environ and os.path.exists(_mark_of(process))
