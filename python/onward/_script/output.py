@@ -5,7 +5,7 @@ import os
 import re
 import stat
 import sys
-from typing import Iterator, List, Sequence, Tuple
+from typing import Iterator, List, Optional, Sequence, Tuple
 
 _STREAMS = (1, 2)
 _MOST_BYTES = 1 << 20
@@ -18,8 +18,12 @@ def flush() -> None:
     ctypes.CDLL(None).fflush(None)
 
 
+def _is_file(descriptor: int) -> bool:
+    return stat.S_ISREG(os.fstat(descriptor).st_mode)
+
+
 def _read_from(descriptor: int, offset: int) -> bytes:
-    if not stat.S_ISREG(os.fstat(descriptor).st_mode):
+    if not _is_file(descriptor):
         return b""
     try:
         with open(f"/proc/self/fd/{descriptor}", "rb") as file:
@@ -79,10 +83,11 @@ class Output:
         flush()
         return [_read_from(stream, 0) for stream in _STREAMS]
 
-    def read_logs(self, sizes: Sequence[int]) -> List[bytes]:
-        """Returns what the logs have behind `sizes`."""
+    def read_logs(self, sizes: Sequence[int]) -> List[Optional[bytes]]:
+        """Returns what the logs have behind `sizes`, and None for a stream that is no file, as under srun."""
         flush()
-        return [_read_from(each, size) for each, size in zip(self._real or _STREAMS, sizes)]
+        return [_read_from(each, size) if _is_file(each) else None
+                for each, size in zip(self._real or _STREAMS, sizes)]
 
     def hold_back(self, sizes: Sequence[int]) -> None:
         """Call this before the step that a failure has interrupted. `sizes` are those of the logs at that

@@ -96,8 +96,9 @@ class Written:
         logs = self._start.output.read_logs(self._sizes)
         for name, expected, got in zip(_STREAMS, self._expected["output"], logs):
             # Libraries warn once in each process, and do so on standard error.
-            text = got.decode(errors="replace")
-            yield name, _find_missing(expected, text, "", name == _STREAMS[1], clocks.was_read)
+            if got is not None:
+                text = got.decode(errors="replace")
+                yield name, _find_missing(expected, text, "", name == _STREAMS[1], clocks.was_read)
         files.flush()
         for path, offset, expected in self._expected["files"]:
             found = _read(path, offset, _SEARCHED_BYTES)  # A missing file may have the time in its name.
