@@ -152,6 +152,7 @@ include src/apps/farm/files.mk
 
 include src/apps/gang/files.mk
 include src/apps/torchrun/files.mk
+include src/block/files.mk
 
 include python/files.mk
 include examples/files.mk

@@ -3,6 +3,7 @@
 #     make power                                        one
 #     make PKG_CONFIG_PATH=PREFIX/lib/pkgconfig         onward is in a PREFIX of its own
 FC = gfortran
+MPICC = mpicc
 CFLAGS = -O2
 CXXFLAGS = -O2
 FFLAGS = -O2
@@ -15,7 +16,7 @@ all: particles power power_plain stencil orbits kmeans heat
 power power_plain stencil: %: %.c
 	$(CC) $(CFLAGS) $(onward_cflags) -o $@ $< $(onward_libs) -lm
 particles: particles.c
-	$(CC) $(CFLAGS) -o $@ $< $(shell PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' pkg-config --cflags --libs onward-world)
+	$(MPICC) $(CFLAGS) -o $@ $< $(shell PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' pkg-config --cflags --libs onward-world)
 solve: solve.c
 	$(CC) $(CFLAGS) -o $@ $< $(shell PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' pkg-config --cflags --libs onward-scalapack)
 orbits: orbits.c

@@ -1,7 +1,7 @@
 /* particles.c - an ordinary MPI program that survives failures by one block in its loop. Particles
  * drift around a ring of ranks, so each rank's number of them changes in every step.
  *
- *     cc particles.c $(pkg-config --cflags --libs onward-world)
+ *     mpicc particles.c $(pkg-config --cflags --libs onward-world)
  *     mpirun -n 4 ./a.out [PARTICLES STEPS]
  *     onward run -n 4 --inject kill:worker=2@step=100 ./a.out [PARTICLES STEPS] */
 #include <mpi.h>

@@ -24,10 +24,14 @@ void keeper_call_end(int *call)
     *call = -1;
 }
 
-/* Any user can take an abstract address that has become free. */
 int keeper_call(const char *request)
 {
-    const char *address = getenv(CHANNEL_VARIABLE);
+    return keeper_call_at(getenv(CHANNEL_VARIABLE), request);
+}
+
+/* Any user can take an abstract address that has become free. */
+int keeper_call_at(const char *address, const char *request)
+{
     struct sockaddr_un name = {.sun_family = AF_UNIX};
     struct ucred peer;
     socklen_t peer_bytes = sizeof peer;

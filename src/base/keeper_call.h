@@ -22,6 +22,8 @@ bool keeper_call_is_possible(void);
 /* Sends a request, and never blocks. Returns the call's socket, or -1 if no keeper takes it. The
  * request counts although the caller closes the socket early. */
 int keeper_call(const char *request);
+/* The same for a process of a job step, which was given no keeper. */
+int keeper_call_at(const char *address, const char *request);
 
 /* Waits for the answer, and closes *call once that has come or the keeper is gone. *call is -1
  * then. Returns the answer, which the caller frees, or NULL. */

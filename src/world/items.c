@@ -2,34 +2,8 @@
 #include "world/items.h"
 
 #include <inttypes.h>
+#include <stdbool.h>
 #include <string.h>
-
-#include "runtime/state/own_state.h"
-#include "world/drilled.h"
-
-int items_open(struct items *items, struct onward *ow)
-{
-    items->next = own_state_restored(ow, &items->left_bytes);
-    return drilled_open(ow);
-}
-
-int items_save(struct onward *ow, const char *name, const void *data, uint64_t size)
-{
-    int code = own_state_add(ow, name, strlen(name) + 1);
-    if (code == ONWARD_OK)
-        code = own_state_add(ow, &size, sizeof size);
-    if (code == ONWARD_OK)
-        code = own_state_add(ow, data, size);
-    if (code == ONWARD_OK)
-        drilled_note_item(ow, name, data, size);
-    return code;
-}
-
-int items_end_save(struct onward *ow)
-{
-    int code = drilled_end_save(ow);
-    return code == ONWARD_OK ? own_state_add(ow, "", 1) : code;
-}
 
 static bool take(struct items *items, void *data, uint64_t size)
 {
@@ -60,28 +34,29 @@ const char *items_find_rest(const struct items *items, uint64_t *size)
     return rest.next;
 }
 
-int items_load(struct items *items, struct onward *ow, const char *name, void *data, uint64_t size)
+int items_load(struct items *items, const char *name, void *data, uint64_t size,
+               struct error *error)
 {
     const char *stored = take_name(items);
     uint64_t stored_size = 0;
     if (strcmp(stored, name) != 0)
-        return error_set(&ow->error, ONWARD_ERR_INPUT,
+        return error_set(error, ONWARD_ERR_INPUT,
                          "the block loads %.80s, expected %.80s as it was saved", name,
                          *stored ? stored : "nothing more");
     if (!take(items, &stored_size, sizeof stored_size) || stored_size != size ||
         !take(items, data, size))
-        return error_set(&ow->error, ONWARD_ERR_INPUT,
+        return error_set(error, ONWARD_ERR_INPUT,
                          "the block loads %" PRIu64 " bytes of %.80s, expected %" PRIu64
                          " as they were saved: keep a count before its array",
                          size, name, stored_size);
     return ONWARD_OK;
 }
 
-int items_end_load(struct items *items, struct onward *ow)
+int items_end_load(struct items *items, struct error *error)
 {
     const char *stored = take_name(items);
     items->next = NULL;
-    return *stored ? error_set(&ow->error, ONWARD_ERR_INPUT,
+    return *stored ? error_set(error, ONWARD_ERR_INPUT,
                                "the block does not load %.80s, which was saved", stored)
                    : ONWARD_OK;
 }

@@ -8,8 +8,6 @@
 #include "files/files.h"
 #include "files/first_inputs.h"
 #include "files/process.h"
-#include "mpi/world_calls.h"
-#include "runtime/state/own_state.h"
 #include "store/inputs/inputs.h"
 #include "world/libraries.h"
 #include "world/units.h"
@@ -19,12 +17,12 @@ enum { EARLY_DESCRIPTORS = 256 };
 static struct {
     bool is_on, restores;
     bool is_inherited[EARLY_DESCRIPTORS];
-    struct world_pointers pointers;
+    void (*warn)(const char *text);
 } outputs;
 
-static int check(struct onward *ow, int code)
+static int check(int code, struct error *error)
 {
-    return code == ONWARD_OK ? code : error_set(&ow->error, code, "%s", onward_files_text());
+    return code == ONWARD_OK ? code : error_set(error, code, "%s", onward_files_text());
 }
 
 void outputs_note_inherited(void)
@@ -48,52 +46,48 @@ static void name_early_files(void)
     files_unlock();
 }
 
-void outputs_warn(struct onward *ow)
+void outputs_warn(void)
 {
     char text[ERROR_TEXT_BYTES];
     for (const char *warning; outputs.is_on && (warning = onward_files_warning());) {
         /* A warning is short, and begins with its file. */
         const char *rest = path_below(warning, files.first_directory);
         snprintf(text, sizeof text, "%s", rest && *rest ? rest + 1 : warning);
-        worker_warn(ow, text);
+        outputs.warn(text);
     }
 }
 
-/* A user who resumes a task may have changed an input on purpose. Without a state nothing can mix.
- */
-static bool takes_new_inputs(void)
+/* Without a state, old and new inputs cannot mix. */
+static bool takes_new_inputs(const struct outputs_start *start)
 {
-    const char *start = getenv("ONWARD_START"), *rule = getenv(INPUTS_RULE_VARIABLE);
-    return start && !strcmp(start, "1") && (!outputs.restores || (rule && !strcmp(rule, "go-on")));
+    const char *rule = getenv(INPUTS_RULE_VARIABLE);
+    return start->is_resumed && (!start->record || (rule && !strcmp(rule, "go-on")));
 }
 
-int outputs_open(struct onward *ow, const struct items *items)
+int outputs_open(const struct outputs_start *start, struct error *error)
 {
     const char *wanted = getenv("ONWARD_FILES");
-    uint64_t size;
-    const char *record = items_find_rest(items, &size);
     if (wanted && strcmp(wanted, "off") == 0)
         return ONWARD_OK;
     if (wanted && *wanted && strcmp(wanted, "on") != 0)
-        return error_set(&ow->error, ONWARD_ERR_INPUT, "ONWARD_FILES=%.40s: expected on or off",
-                         wanted);
+        return error_set(error, ONWARD_ERR_INPUT, "ONWARD_FILES=%.40s: expected on or off", wanted);
     outputs.is_on = true;
-    outputs.restores = size > sizeof outputs.pointers;
-    if (outputs.restores) {
-        memcpy(&outputs.pointers, record, sizeof outputs.pointers);
-        record += sizeof outputs.pointers;
-        size -= sizeof outputs.pointers;
-    }
+    outputs.restores = start->record != NULL;
+    outputs.warn = start->warn;
     /* After a task's first start, the other ranks wait for rank 0 in onward_files_begin. */
-    first_inputs_begin(ow->run.path,
-                       ow->role.rank == 0 && ow->run.incarnation > 1 && takes_new_inputs());
-    int code =
-        check(ow, onward_files_begin(ow->run.path, ow->role.rank, ow->role.size,
-                                     ow->run.incarnation, outputs.restores ? record : NULL, size));
+    first_inputs_begin(start->run_directory, start->rank == 0 && takes_new_inputs(start));
+    int code = check(onward_files_begin(start->run_directory, start->rank, start->ranks,
+                                        start->number, start->record, start->record_bytes),
+                     error);
     if (code == ONWARD_OK)
         name_early_files();
-    outputs_warn(ow);
+    outputs_warn();
     return code;
+}
+
+bool outputs_are_restored(void)
+{
+    return outputs.restores;
 }
 
 void outputs_show(void)
@@ -102,36 +96,27 @@ void outputs_show(void)
         (void)onward_files_end_setup(); /* It fails only before onward_files_begin. */
 }
 
-int outputs_end_setup(struct onward *ow)
+int outputs_end_setup(struct error *error)
 {
-    int code = outputs.is_on ? check(ow, onward_files_end_setup()) : ONWARD_OK;
+    int code = outputs.is_on ? check(onward_files_end_setup(), error) : ONWARD_OK;
     if (code != ONWARD_OK || !outputs.restores)
         return code;
     libraries_flush();
-    code = check(ow, onward_files_arrive());
+    code = check(onward_files_arrive(), error);
     units_arrive();
-    if (code == ONWARD_OK && !world_calls_set_pointers(&outputs.pointers))
-        code = error_set(&ow->error, ONWARD_ERR_MPI,
-                         "an MPI file cannot be set to its position at the copy");
-    outputs_warn(ow);
+    outputs_warn();
     return code;
 }
 
-int outputs_save(struct onward *ow)
+int outputs_note(int64_t step, const void **record, size_t *size, struct error *error)
 {
-    const void *record;
-    size_t size;
+    *record = NULL;
+    *size = 0;
     libraries_flush();
     if (!outputs.is_on)
         return ONWARD_OK;
-    world_calls_get_pointers(&outputs.pointers);
     units_show_positions();
-    int code = check(ow, onward_files_note(ow->complete_step, &record, &size));
+    int code = check(onward_files_note(step, record, size), error);
     units_put_back();
-    if (code == ONWARD_OK)
-        code = own_state_add(ow, &outputs.pointers, sizeof outputs.pointers);
-    if (code == ONWARD_OK)
-        code = own_state_add(ow, record, size);
-    outputs_warn(ow);
     return code;
 }

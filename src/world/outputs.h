@@ -1,24 +1,36 @@
-/* outputs.h - lets the program's files follow its state (files/files.h).
- *
- * A rank's state has its items, then the pointers of its open MPI files, and then the record of its
- * files. An earlier release has stored nothing behind the items. Functions return an enum
- * onward_error, with the text in ow->error. */
+/* outputs.h - lets the files of a program with the block follow its state (files/files.h). */
 #ifndef WORLD_OUTPUTS_H
 #define WORLD_OUTPUTS_H
 
-#include "world/items.h"
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/error.h"
+
+struct outputs_start {
+    const char *run_directory;
+    int rank, ranks;
+    int64_t number;  /* grows with each start */
+    bool is_resumed; /* The user has begun this start, and may have changed an input on purpose. */
+    const void *record; /* of the restored state; NULL: none */
+    size_t record_bytes;
+    void (*warn)(const char *text);
+};
 
 /* Call this before MPI starts, so that inherited descriptors are told from the program's. */
 void outputs_note_inherited(void);
-/* Call this after items_open. */
-int outputs_open(struct onward *ow, const struct items *items);
+int outputs_open(const struct outputs_start *start, struct error *error);
+/* Returns whether the files go back to a record. */
+bool outputs_are_restored(void);
 /* Lets a repeated setup see the task's files. */
 void outputs_show(void);
 /* Call this when the program first reaches its block. */
-int outputs_end_setup(struct onward *ow);
-/* Call this after items_end_save. */
-int outputs_save(struct onward *ow);
+int outputs_end_setup(struct error *error);
+/* Gives the record for the state of `step`, valid until the next call. It is NULL if the user has
+ * turned the files off. */
+int outputs_note(int64_t step, const void **record, size_t *size, struct error *error);
 /* Passes the warnings about files on to the user. */
-void outputs_warn(struct onward *ow);
+void outputs_warn(void);
 
 #endif

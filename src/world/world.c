@@ -8,12 +8,16 @@
  *     exit             ends the final work, and MPI
  *
  * So a task is complete only when all ranks have exited with status 0, and a loss before that costs
- * one more restart. */
+ * one more restart.
+ *
+ * A rank's state has its items, then the pointers of its open MPI files, and then the record of its
+ * files. An earlier release has stored nothing behind the items. */
 #include "onward_world.h"
 
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/inject.h"
@@ -23,6 +27,7 @@
 #include "runtime/member/deferred_signals.h"
 #include "runtime/member/watchdog.h"
 #include "runtime/rounds.h"
+#include "runtime/state/own_state.h"
 #include "runtime/state/state.h"
 #include "runtime/verify/verify.h"
 #include "world/device_memory.h"
@@ -52,6 +57,7 @@ static struct {
     enum phase phase;
     struct onward *ow;
     struct items items;
+    struct world_pointers pointers;
     int place; /* of the block */
     pid_t process;
     pthread_t thread;
@@ -109,7 +115,7 @@ static void on_program_exit(int status, void *context)
     if (getpid() != world.process || !world.ow) /* A forked child inherits this handler. */
         return;
     fflush(NULL); /* The destructors of the other libraries have already run. */
-    outputs_warn(world.ow);
+    outputs_warn();
     if (status != 0)
         marks_ask_launcher(world.ow, NOTICE_ABORT, status);
     else if (world.phase != PHASE_FINALIZED)
@@ -133,13 +139,13 @@ __attribute__((constructor)) static void defer_signals(void)
     deferred_signals_open();
 }
 
-/* No header can stop the compilation of Fortran. MPICH's descendants all export this symbol. */
+/* MPICH's descendants all export this symbol. */
 __attribute__((constructor)) static void refuse_other_mpi(void)
 {
     if (dlsym(RTLD_DEFAULT, "MPIR_Dup_fn"))
         fail(EXIT_USAGE,
-             "the program is linked with MPICH or a descendant of it, and onward_world.h "
-             "needs Open MPI: expected Open MPI's mpicc, mpicxx or mpifort");
+             "the program is linked with MPICH or a descendant of it: expected `onward srun' or "
+             "`onward mpiexec.hydra', and the libraries of `pkg-config --libs onward-world'");
 }
 
 static bool is_launched(const struct onward_options *options)
@@ -171,6 +177,30 @@ static int64_t trial_interval(const char *inject)
     return last_step < 0 ? 0 : last_step / COPIES_BEFORE_FAULT + 1;
 }
 
+static void warn(const char *text)
+{
+    worker_warn(world.ow, text);
+}
+
+static void open_outputs(struct onward *ow)
+{
+    uint64_t size;
+    const char *rest = items_find_rest(&world.items, &size), *number = getenv("ONWARD_START");
+    struct outputs_start start = {.run_directory = ow->run.path,
+                                  .rank = ow->role.rank,
+                                  .ranks = ow->role.size,
+                                  .number = ow->run.incarnation,
+                                  .is_resumed =
+                                      ow->run.incarnation > 1 && number && !strcmp(number, "1"),
+                                  .warn = warn};
+    if (size > sizeof world.pointers) {
+        memcpy(&world.pointers, rest, sizeof world.pointers);
+        start.record = rest + sizeof world.pointers;
+        start.record_bytes = size - sizeof world.pointers;
+    }
+    check(outputs_open(&start, &ow->error));
+}
+
 void world_open(void)
 {
     struct onward_options options;
@@ -194,20 +224,47 @@ void world_open(void)
         leave();
     (void)
         checkpoint_may_thread(); /* This loads HDF5, so that the first copy shows its true cost. */
-    check(items_open(&world.items, ow));
+    world.items.next = own_state_restored(ow, &world.items.left_bytes);
+    check(drilled_open(ow));
     world_calls_begin(ow->role.comm);
     world.phase = PHASE_SETUP;
     world.process = getpid();
     world.thread = pthread_self();
     mark_place(ow, BEAT_FINAL); /* Like final work, the setup has no time limit but --hang. */
-    check(outputs_open(ow, &world.items));
+    open_outputs(ow);
+}
+
+static void end_setup(void)
+{
+    check(outputs_end_setup(&world.ow->error));
+    if (outputs_are_restored() && !world_calls_set_pointers(&world.pointers))
+        check(error_set(&world.ow->error, ONWARD_ERR_MPI,
+                        "an MPI file cannot be set to its position at the copy"));
+}
+
+static void save_item(const char *name, const void *data, uint64_t size)
+{
+    check(own_state_add(world.ow, name, strlen(name) + 1));
+    check(own_state_add(world.ow, &size, sizeof size));
+    check(own_state_add(world.ow, data, size));
+    drilled_note_item(world.ow, name, data, size);
 }
 
 static void end_save(void)
 {
-    check(items_end_save(world.ow));
-    check(outputs_save(world.ow));
-    own_state_end(world.ow);
+    struct onward *ow = world.ow;
+    const void *record;
+    size_t size;
+    check(drilled_end_save(ow));
+    check(own_state_add(ow, "", 1));
+    world_calls_get_pointers(&world.pointers);
+    check(outputs_note(ow->complete_step, &record, &size, &ow->error));
+    if (record) {
+        check(own_state_add(ow, &world.pointers, sizeof world.pointers));
+        check(own_state_add(ow, record, size));
+    }
+    outputs_warn();
+    own_state_end(ow);
 }
 
 /* What onward does between two steps is not the program's doing, not even a rehearsed death. */
@@ -259,13 +316,13 @@ bool onward_world_state(int place)
         return false;
     check_block(place);
     if (world.phase == PHASE_SETUP)
-        check(outputs_end_setup(world.ow));
+        end_setup();
     if (world.phase == PHASE_SETUP && world.items.next) {
         world.phase = PHASE_LOADING;
         return true;
     }
     if (world.phase == PHASE_LOADING)
-        check(items_end_load(&world.items, world.ow));
+        check(items_end_load(&world.items, &world.ow->error));
     if (world.phase == PHASE_LOADING || world.phase == PHASE_SETUP) {
         world_calls_agree(0); /* A rank with a long setup must not seem to hang in a step. */
         copies_restart_clock(world.ow);
@@ -297,8 +354,10 @@ void onward_world_keep(const char *name, void *data, size_t size)
     void *bytes = device_memory_open(data, size, !loads);
     if (!bytes && size > 0)
         fail(1, "ONWARD_STATE: no memory on the host for an item of the GPU");
-    check(loads ? items_load(&world.items, world.ow, name, bytes, size)
-                : items_save(world.ow, name, bytes, size));
+    if (loads)
+        check(items_load(&world.items, name, bytes, size, &world.ow->error));
+    else
+        save_item(name, bytes, size);
     device_memory_close(data, bytes, size, loads);
 }
 

@@ -422,8 +422,8 @@ void job_step_conclude(struct job_step *step)
     step_start_end(step, step->record.layout.rank_count == 0);
     if (step->start_count > 0 && step->record.layout.rank_count == 0 && !step->start.is_declined &&
         step->exit_status == 0)
-        warn_of_unsaved(step, "no training of PyTorch was found in the job step, so onward has "
-                              "saved nothing");
+        warn_of_unsaved(step, "no training of PyTorch was found in the job step, and no "
+                              "ONWARD_STATE, so onward has saved nothing");
     if (strcmp(result->state, "failed") != 0)
         return;
     result->program_status = step->exit_status ? step->exit_status : result->program_status;

@@ -50,11 +50,12 @@ static int write_plan(const struct job_step *step, int64_t previous, struct erro
     for (uint32_t rank = 0; rank < layout->rank_count; rank++)
         json_array_append_new(ranks, json_string(layout->ranks[rank].name));
     json_t *plan = json_pack(
-        "{s:I, s:I, s:o, s:o, s:s?, s:s?, s:s?, s:I}", "number", (json_int_t)step->record.number,
-        "previous", (json_int_t)previous, "keepers", keepers, "ranks", ranks, "rank_variable",
-        step->settings->launcher->rank_variable, "size_variable",
+        "{s:I, s:I, s:o, s:o, s:s?, s:s?, s:s?, s:I, s:b}", "number",
+        (json_int_t)step->record.number, "previous", (json_int_t)previous, "keepers", keepers,
+        "ranks", ranks, "rank_variable", step->settings->launcher->rank_variable, "size_variable",
         step->settings->launcher->size_variable, "drill", getenv(SCRIPT_DRILL_VARIABLE), "rewound",
-        (json_int_t)rundir_read_rewind_at(rundir_path(task->settings->rundir)));
+        (json_int_t)rundir_read_rewind_at(rundir_path(task->settings->rundir)), "is_resumed",
+        previous > 0 && step->start_count == 0);
     int code = run_file_save(step->start.folder, "plan.json", plan, error);
     return code == ONWARD_OK && layout->rank_count > 0 ? step_start_shield(step, error) : code;
 }

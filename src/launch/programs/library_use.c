@@ -138,7 +138,7 @@ bool library_is_used(const char *path)
 
 bool library_of_world_is_used(const char *path)
 {
-    return uses(path, "libonward-world.so");
+    return uses(path, "libonward-world.so") || uses(path, "libonward-block.so");
 }
 
 bool library_keep_is_used(const char *path)

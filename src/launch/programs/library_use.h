@@ -7,7 +7,7 @@
 /* Returns true if the file contains the name libonward, or loads that library through another one.
  * Returns false if the file cannot be read. */
 bool library_is_used(const char *path);
-/* The same for libonward-world. */
+/* The same for libonward-world and libonward-block. */
 bool library_of_world_is_used(const char *path);
 /* The same for the name onward_keep. */
 bool library_keep_is_used(const char *path);

@@ -1,4 +1,5 @@
 mpi_tests += \
+	tests/mpi/world/world_any_mpi.mpi \
 	tests/mpi/world/world_drill.mpi \
 	tests/mpi/world/world_ends.mpi \
 	tests/mpi/world/world_files.mpi \

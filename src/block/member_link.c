@@ -1,0 +1,210 @@
+/* member_link.c - see member_link.h. python/onward/_script/job_step.py does the same for a script.
+ */
+#include "block/member_link.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "base/clock.h"
+#include "base/keeper_call.h"
+
+/* A member may be held up by a slow disk, or by a rank that needs this one first. */
+static const double answer_s = 10;
+/* The launcher bounds the roll call, and ends the step if a member does not come. */
+static const double member_s = 3600, kill_s = 60, look_s = 0.01;
+
+void member_link_await_end(void)
+{
+    for (double end_s = clock_now_s() + kill_s; clock_now_s() < end_s;)
+        sleep(1);
+    kill(getpid(), SIGKILL);
+    _exit(1);
+}
+
+static bool await_socket(const struct member_link *link, short event, double end_s)
+{
+    for (;;) {
+        double left_s = end_s - clock_now_s();
+        if (poll(&(struct pollfd){link->socket, event, 0}, 1, left_s > 0 ? 1000 : 0) > 0)
+            return true;
+        if (left_s <= 0)
+            return false;
+    }
+}
+
+static bool receive(struct member_link *link, double end_s)
+{
+    while (await_socket(link, POLLIN, end_s)) {
+        wire_close_fds(&link->message);
+        enum wire_result result = wire_receive(link->socket, &link->message);
+        if (result == WIRE_CLOSED)
+            member_link_await_end();
+        if (result == WIRE_RECEIVED)
+            return true;
+    }
+    return false;
+}
+
+static bool await_answer(struct member_link *link, int64_t step, double limit_s)
+{
+    for (double end_s = clock_now_s() + limit_s; receive(link, end_s);)
+        if (link->message.head.a == step)
+            return true;
+    return false;
+}
+
+void member_link_send(struct member_link *link, struct wire_head head, const void *bytes,
+                      size_t size)
+{
+    if (!await_socket(link, POLLOUT, clock_now_s() + member_s) ||
+        !wire_send(link->socket, head, bytes, size, NULL, 0))
+        member_link_await_end();
+}
+
+void member_link_say(struct member_link *link, struct wire_head head, const char *text)
+{
+    member_link_send(link, head, text, strnlen(text, SCRIPT_TEXT_BYTES));
+}
+
+/* ---- the start ---- */
+
+static json_t *read_plan(struct member_link *link, struct error *error)
+{
+    char path[PATH_MAX];
+    const char *folder = getenv(JOB_STEP_VARIABLE);
+    snprintf(path, sizeof path, "%s/plan.json", folder);
+    json_t *plan = json_load_file(path, 0, NULL);
+    link->start = json_integer_value(json_object_get(plan, "number"));
+    link->is_resumed = json_is_true(json_object_get(plan, "is_resumed"));
+    link->is_drilled = json_is_string(json_object_get(plan, "drill"));
+    snprintf(link->run_directory, sizeof link->run_directory, "%s", folder);
+    for (int level = 0; level < 2 && strrchr(link->run_directory, '/'); level++)
+        *strrchr(link->run_directory, '/') = '\0';
+    if (link->start > 0)
+        return plan;
+    json_decref(plan);
+    error_set(error, ONWARD_ERR_IO, "%.400s: expected the plan of this job step", path);
+    return NULL;
+}
+
+/* Returns NULL without memory. The rank's name is the same in each start. */
+static char *write_report(const struct member_link *link, int rank, int ranks)
+{
+    char name[32], program[128];
+    const char *own = program_invocation_short_name;
+    snprintf(name, sizeof name, "%016llx",
+             (unsigned long long)XXH64(own, strlen(own), (XXH64_hash_t)rank));
+    snprintf(program, sizeof program, "%s", own);
+    for (char *each = program; *each; each++) /* JSON takes no bytes that are not UTF-8. */
+        *each = *each >= ' ' && *each <= '~' ? *each : '?';
+    json_t *report = json_pack("{s:s, s:I, s:i, s:i, s:s, s:s}", "kind", "rank", "job_step",
+                               (json_int_t)link->start, "rank", rank, "ranks", ranks, "name", name,
+                               "program", program);
+    char *text = json_dumps(report, JSON_COMPACT);
+    json_decref(report);
+    return text;
+}
+
+/* All hosts have the same plan, and only this host's keeper can be reached. Returns the launcher's
+ * answer, or NULL. */
+static json_t *call_launcher(const json_t *plan, const char *report)
+{
+    const json_t *keepers = json_object_get(plan, "keepers");
+    int call = -1;
+    for (size_t i = 0; report && call < 0 && i < json_array_size(keepers); i++)
+        call = keeper_call_at(json_string_value(json_array_get(keepers, i)), report);
+    bool is_reached = call >= 0;
+    char *text = keeper_call_await(&call, member_s);
+    json_t *answer = text ? json_loads(text, 0, NULL) : NULL;
+    keeper_call_end(&call);
+    free(text);
+    if (is_reached && !answer)
+        member_link_await_end();
+    return answer;
+}
+
+static int connect_member(struct member_link *link, const char *members, int rank,
+                          struct error *error)
+{
+    char address[WIRE_ADDRESS_BYTES];
+    double end_s = clock_now_s() + member_s;
+    snprintf(address, sizeof address, "%.40s/%d", members, rank);
+    while ((link->socket = wire_connect(address)) < 0 && clock_now_s() < end_s)
+        sleep_s(look_s);
+    if (link->socket < 0 || !receive(link, end_s))
+        member_link_await_end();
+    if (link->message.head.kind == SCRIPT_WELCOME && link->message.head.code == SCRIPT_VERSION)
+        return ONWARD_OK;
+    wire_close(&link->socket);
+    return error_set(error, ONWARD_ERR_INPUT,
+                     "the program's libonward-block is of another release than the launcher");
+}
+
+int member_link_open(struct member_link *link, int rank, int ranks, struct error *error)
+{
+    *link = (struct member_link){.socket = -1};
+    memset(link->message.fds, -1, sizeof link->message.fds);
+    json_t *plan = read_plan(link, error);
+    if (!plan)
+        return error->code;
+    char *report = write_report(link, rank, ranks);
+    json_t *answer = call_launcher(plan, report);
+    const char *members = json_string_value(json_object_get(answer, "value"));
+    int code = members  ? connect_member(link, members, rank, error)
+               : answer ? ONWARD_OK
+                        : error_set(error, ONWARD_ERR_LOST,
+                                    "onward cannot be reached on this host: expected a container "
+                                    "that shares the host's network");
+    json_decref(answer);
+    json_decref(plan);
+    free(report);
+    return code;
+}
+
+/* ---- the steps ---- */
+
+static void await_backlog(struct member_link *link)
+{
+    if (link->unanswered_step > 0 && await_answer(link, link->unanswered_step, answer_s))
+        link->unanswered_step = 0;
+}
+
+/* A member that lags behind is waited for once it answers again. Otherwise quick steps would stay
+ * ahead of it for ever, and none of them could be saved. */
+bool member_link_end_step(struct member_link *link, int64_t step, int place)
+{
+    if (link->unanswered_step > 0 && await_socket(link, POLLIN, 0))
+        await_backlog(link);
+    bool lags = link->is_writing || link->unanswered_step > 0;
+    member_link_send(link,
+                     (struct wire_head){.kind = SCRIPT_STEP, .code = !lags, .a = step, .b = place},
+                     NULL, 0);
+    bool is_answered = !lags && await_answer(link, step, answer_s);
+    link->unanswered_step = is_answered ? 0 : step;
+    link->is_writing = is_answered && link->message.head.code;
+    if (!is_answered && !lags) /* The late answer may ask for a snapshot. */
+        member_link_send(link, (struct wire_head){.kind = SCRIPT_SAVED, .a = step}, NULL, 0);
+    return is_answered && link->message.head.kind == SCRIPT_SAVE;
+}
+
+bool member_link_hold(struct member_link *link, int64_t step)
+{
+    return await_answer(link, step, member_s) && link->message.head.kind == SCRIPT_WITNESS;
+}
+
+/* A socket that closes with unread answers would lose the last steps. */
+void member_link_close(struct member_link *link)
+{
+    await_backlog(link);
+    member_link_send(link, (struct wire_head){.kind = SCRIPT_ENDS}, NULL, 0);
+    wire_close(&link->socket);
+}

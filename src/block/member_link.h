@@ -1,0 +1,40 @@
+/* member_link.h - a rank's end of the socket to its member, in a job step.
+ *
+ * apps/torchrun/protocol.h has the messages. If the member goes away, no function returns: the
+ * keeper is about to kill the whole step, and an exit would let a shell run its next command. */
+#ifndef BLOCK_MEMBER_LINK_H
+#define BLOCK_MEMBER_LINK_H
+
+#include <limits.h>
+
+#include "apps/torchrun/protocol.h"
+#include "base/error.h"
+#include "host/programs/wire.h"
+
+struct member_link {
+    int socket; /* -1: the launcher saves nothing of this program */
+    char run_directory[PATH_MAX];
+    int64_t start; /* the number of the job step */
+    bool is_resumed, is_drilled;
+    bool is_writing;             /* The member is busy with a copy that outlasts a step. */
+    int64_t unanswered_step;     /* 0: none */
+    struct wire_message message; /* the newest one; the caller may take its descriptors */
+};
+
+/* Reports to the launcher as a rank, and waits for SCRIPT_WELCOME unless it declines. */
+int member_link_open(struct member_link *link, int rank, int ranks, struct error *error);
+
+void member_link_send(struct member_link *link, struct wire_head head, const void *bytes,
+                      size_t size);
+void member_link_say(struct member_link *link, struct wire_head head, const char *text);
+
+/* Returns whether the member asks for a snapshot of the step, by SCRIPT_SAVE. */
+bool member_link_end_step(struct member_link *link, int64_t step, int place);
+/* Call this after the snapshot for a stop. Returns whether the task really stops. */
+bool member_link_hold(struct member_link *link, int64_t step);
+/* Says that the rank exits with status 0. */
+void member_link_close(struct member_link *link);
+/* Waits until the keeper kills this process. */
+_Noreturn void member_link_await_end(void);
+
+#endif

@@ -1,0 +1,34 @@
+/* any_mpi.h - the few calls of MPI that libonward-block makes, for whichever MPI the program has.
+ *
+ * This file needs no mpi.h. Open MPI and the descendants of MPICH differ only in their handles, and
+ * each handle fits into a register. MPI's errors are fatal here, as in any ordinary program. */
+#ifndef MPI_ANY_MPI_H
+#define MPI_ANY_MPI_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The wrappers call these, which src/block defines. */
+void block_after_init(void);
+void block_before_finalize(void);
+void block_before_abort(int status);
+void block_uses_shared_pointer(void);
+
+/* Finds the place in MPI_COMM_WORLD. Returns false for an unknown MPI; no other call works then. */
+bool any_mpi_open(int *rank, int *ranks);
+/* Waits for all ranks, and returns whether they have the same number. */
+bool any_mpi_agree(long long number);
+
+enum { ANY_MPI_FILES = 16 };
+
+/* The individual pointers of the open MPI files, in the order of their opening, which is the same
+ * in each start. -1 stands for no file. The struct is stored. */
+struct any_mpi_pointers {
+    int64_t offsets[ANY_MPI_FILES];
+};
+
+/* Both return whether they have succeeded for all open files. */
+bool any_mpi_get_pointers(struct any_mpi_pointers *pointers);
+bool any_mpi_set_pointers(const struct any_mpi_pointers *pointers);
+
+#endif
