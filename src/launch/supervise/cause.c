@@ -246,6 +246,10 @@ static void fail(struct cause *cause, const char *what, const char *why)
     task->result->program_status = task->settings->plain
                                        ? cause->monitor->plain->status
                                        : task->supervisor.run.aftermath.culprit.exit_status;
+    /* A member ends as its rank has, so mpirun has the status that srun would have had. */
+    const struct child *mpirun = &cause->monitor->mpirun->child;
+    if (task->settings->job_step && !task->result->program_status && WIFEXITED(mpirun->status))
+        task->result->program_status = WEXITSTATUS(mpirun->status);
 }
 
 static void end_killed(struct task *task)
