@@ -13,7 +13,7 @@ struct verb {
 
 /* Returns whether `name` means this verb. mpiexec means mpirun, and any Python means python. */
 bool verb_is(const struct verb *verb, const char *name);
-/* Returns the verb for a launcher of this site that has another name than its verb, or NULL. */
+/* Returns the verb for a launcher of this site, under any of its names and paths, or NULL. */
 const struct verb *verb_of_site(const char *name);
 /* Looks up a verb in a list that ends with NULL. Prints an error and returns NULL if there is no
  * such verb. */

@@ -31,7 +31,7 @@ static error_t parse_option(int key, char *text, struct argp_state *state)
     return 0;
 }
 
-extern const struct verb verb_hydra;
+extern const struct verb verb_hydra, verb_ibrun, verb_srun;
 
 static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
 
@@ -103,7 +103,7 @@ static int srun_main(int argc, char **argv)
             "Runs srun with these arguments, and saves the training of PyTorch in its step. After "
             "a failure or a time limit, the training goes on from where it was.",
         .children = children};
-    return run_line(&argp, "onward srun", "srun", "srun", argc, argv);
+    return run_line(&argp, "onward srun", "srun", argv[0], argc, argv);
 }
 
 static int python_main(int argc, char **argv)
@@ -130,6 +130,11 @@ static int exec_main(int argc, char **argv)
     return run_line(&argp, "onward exec", "exec", NULL, argc, argv);
 }
 
+static const char *file_of(const char *path)
+{
+    return strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+}
+
 static int site_main(int argc, char **argv)
 {
     static const struct argp argp = {.options = option_table,
@@ -139,9 +144,9 @@ static int site_main(int argc, char **argv)
                                      .doc = "Runs the site's launcher with these arguments, and "
                                             "saves the training as onward srun does.",
                                      .children = children};
-    const char *row = !strcmp(argv[0], "ibrun")     ? "ibrun"
-                      : !strcmp(argv[0], "mpiexec") ? "pals"
-                                                    : "hydra";
+    const char *row = !strcmp(file_of(argv[0]), "ibrun")     ? "ibrun"
+                      : !strcmp(file_of(argv[0]), "mpiexec") ? "pals"
+                                                             : "hydra";
     return run_line(&argp, *row == 'i' ? "onward ibrun" : "onward mpiexec.hydra", row, argv[0],
                     argc, argv);
 }
@@ -150,10 +155,14 @@ static int site_main(int argc, char **argv)
 const struct verb *verb_of_site(const char *name)
 {
     char path[PATH_MAX], real[PATH_MAX];
-    bool is_pals = !strcmp(name, "mpiexec") &&
+    const char *file = file_of(name);
+    if (!strcmp(file, verb_srun.name) || !strcmp(file, verb_ibrun.name))
+        return *file == 's' ? &verb_srun : &verb_ibrun;
+    bool is_pals = !strcmp(file, "mpiexec") &&
                    find_program(name, path, sizeof path, NULL) == ONWARD_OK &&
                    realpath(path, real) && strstr(real, "/pals/");
-    return is_pals || !strcmp(name, "mpiexec.mpich") ? &verb_hydra : NULL;
+    return is_pals || !strcmp(file, "mpiexec.mpich") || !strcmp(file, verb_hydra.name) ? &verb_hydra
+                                                                                       : NULL;
 }
 
 const struct verb verb_hydra = {"mpiexec.hydra",
