@@ -2,9 +2,9 @@
  * processes.
  *
  * Slurm may signal every process of a job, and mpirun would then kill the ranks. While this
- * variable is set, mpirun and its daemons start with SIGTERM blocked, the daemons and agents ignore the
- * warnings, and the members outlive them (runtime/member/deferred_signals.h). The launcher gets the
- * signal too, and stops the task with a checkpoint. */
+ * variable is set, mpirun and its daemons start with SIGTERM blocked, the daemons and agents ignore
+ * the warnings, and the members outlive them (runtime/member/deferred_signals.h). The launcher gets
+ * the signal too, and stops the task with a checkpoint. */
 #ifndef BASE_SHIELD_H
 #define BASE_SHIELD_H
 

@@ -1,7 +1,7 @@
 /* job_line.h - finds the task of a launching line in its batch job.
  *
- * The first allocation gives each line a new task. In a later one, a line takes the oldest free task
- * whose line matches it (launch/batch/line_match.h). doc/developers/jobs.md has the rules. */
+ * The first allocation gives each line a new task. In a later one, a line takes the oldest free
+ * task whose line matches it (launch/batch/line_match.h). doc/developers/jobs.md has the rules. */
 #ifndef LAUNCH_JOB_LINE_H
 #define LAUNCH_JOB_LINE_H
 
@@ -16,8 +16,9 @@ struct job_line {
 };
 
 /* Gives the record its task's name and the words for the ranks. It may also change the working
- * directory and variables. start_task calls this; a verb that needs the name sooner calls it before.
- * The first call decides. Outside of a job the result is all zero. `again` is as for start_task. */
+ * directory and variables. start_task calls this; a verb that needs the name sooner calls it
+ * before. The first call decides. Outside of a job the result is all zero. `again` is as for
+ * start_task. */
 const struct job_line *job_line_find(const struct launch_options *options,
                                      struct task_record *record, bool again);
 

@@ -17,8 +17,8 @@
 json_t *line_entry_make(const struct job_book *book, const struct task_record *record);
 json_t *line_entry_recall(const char *base, const char *task);
 
-/* Returns the words for the ranks as a new array, or NULL if the lines differ. In that case the first
- * difference is added to `difference`, which may be NULL. */
+/* Returns the words for the ranks as a new array, or NULL if the lines differ. In that case the
+ * first difference is added to `difference`, which may be NULL. */
 json_t *line_entry_match(const json_t *was, const json_t *is, struct words *difference);
 /* Returns the old words with the new nodes, as a new array. */
 json_t *line_entry_move(const json_t *was, const json_t *is);

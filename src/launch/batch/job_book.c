@@ -22,7 +22,8 @@ enum { PATH_BYTES = PATH_MAX + 2 * JOB_BOOK_NAME_BYTES, NAME_BYTES = JOB_BOOK_NA
 
 /* ---- entries ---- */
 
-static const char *locate_claim(const struct job_book *book, const char *task, char path[PATH_BYTES])
+static const char *locate_claim(const struct job_book *book, const char *task,
+                                char path[PATH_BYTES])
 {
     snprintf(path, PATH_BYTES, "%s/%.63s@%s", book->path, task, book->allocation);
     return path;
@@ -57,8 +58,8 @@ int job_book_add(const struct job_book *book, const json_t *entry, bool is_claim
     snprintf(path, sizeof path, "%s/%.63s.json", book->path, task);
     int problem = access(path, F_OK) == 0 ? EEXIST : is_claimed ? create_claim(book, task) : 0;
     if (problem)
-        return error_set_errno(error, problem == EEXIST ? ONWARD_ERR_IN_USE : ONWARD_ERR_IO, problem,
-                               "%.400s", path);
+        return error_set_errno(error, problem == EEXIST ? ONWARD_ERR_IN_USE : ONWARD_ERR_IO,
+                               problem, "%.400s", path);
     return run_file_save(book->path, strrchr(path, '/') + 1, json_incref((json_t *)entry), error);
 }
 
@@ -73,7 +74,8 @@ json_t *job_book_list(const struct job_book *book)
         snprintf(task, sizeof task, "%.*s", (int)(strlen(file->d_name) - strlen(".json")),
                  file->d_name);
         json_t *entry = run_file_load(book->path, file->d_name);
-        json_object_set_new(entry, "is_claimed", json_boolean(access(locate_claim(book, task, path), F_OK) == 0));
+        json_object_set_new(entry, "is_claimed",
+                            json_boolean(access(locate_claim(book, task, path), F_OK) == 0));
         size_t at = json_array_size(list);
         while (at > 0 &&
                event_number(json_array_get(list, at - 1), "order") > event_number(entry, "order"))
@@ -183,7 +185,8 @@ static bool follow_chain(struct job_book *book, const struct batch_job *job, con
         json_decref(head);
         head = run_file_load(shelf, chain);
     }
-    bool is_own = !strcmp(event_text(head, "allocation"), book->allocation); /* by a parallel line */
+    bool is_own =
+        !strcmp(event_text(head, "allocation"), book->allocation); /* by a parallel line */
     bool is_chain = strstr(job->dependency, "singleton") || depends_on(job, "afterany:", head) ||
                     depends_on(job, "afternotok:", head);
     bool follows =
@@ -211,14 +214,17 @@ static int begin_allocation(struct job_book *book, const struct batch_job *job, 
     snprintf(chain, sizeof chain, "chain-%08x.json",
              add_to_sum(add_to_sum(sum, job->name), job->alias ? strchr(job->alias, '_') : NULL));
     int64_t before = event_number(head, "script");
-    bool is_requeued = head && (job->restarts < 0 || job->restarts > event_number(head, "restarts")) &&
+    bool is_requeued = head &&
+                       (job->restarts < 0 || job->restarts > event_number(head, "restarts")) &&
                        (sum == 0 || before == 0 || before == sum) && take_book(book, head);
-    bool follows = !is_requeued && script && job->dependency && follow_chain(book, job, shelf, chain);
+    bool follows =
+        !is_requeued && script && job->dependency && follow_chain(book, job, shelf, chain);
     book->continues = is_requeued || follows || job->restarts > 0;
-    book->may_have_unlisted = is_requeued ? json_is_true(json_object_get(head, "unlisted"))
-                                          : !head && job->restarts != 0;
-    int code = *book->path ? ONWARD_OK
-                           : file_join(book->path, sizeof book->path, shelf, book->allocation, error);
+    book->may_have_unlisted =
+        is_requeued ? json_is_true(json_object_get(head, "unlisted")) : !head && job->restarts != 0;
+    int code = *book->path
+                   ? ONWARD_OK
+                   : file_join(book->path, sizeof book->path, shelf, book->allocation, error);
     if (code == ONWARD_OK)
         code = file_make_directories(book->path, error);
     json_t *own = json_pack("{s:s, s:s, s:i, s:I, s:o, s:b, s:b}", "job", job->id, "allocation",

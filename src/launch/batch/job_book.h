@@ -21,7 +21,7 @@ enum { JOB_BOOK_NAME_BYTES = 160 };
 struct job_book {
     char path[PATH_MAX]; /* "": not open */
     char allocation[JOB_BOOK_NAME_BYTES];
-    bool continues;      /* An earlier allocation or job has run this script. */
+    bool continues;         /* An earlier allocation or job has run this script. */
     bool may_have_unlisted; /* That one has left no book, as a release before 0.6 does. */
 };
 

@@ -16,14 +16,15 @@ pid_t job_script_pid(void);
 /* Returns whether the script is another process, which may have further lines. */
 bool job_script_waits(void);
 
-/* Redirects SIGTERM, SIGUSR1 and SIGUSR2 from the script to this process, which blocks them from now
- * on. The script pauses at such a signal until this process ends. A helper traces the script for
- * that, so the result is false where the kernel forbids ptrace. */
+/* Redirects SIGTERM, SIGUSR1 and SIGUSR2 from the script to this process, which blocks them from
+ * now on. The script pauses at such a signal until this process ends. A helper traces the script
+ * for that, so the result is false where the kernel forbids ptrace. */
 bool job_script_hold(void);
 /* Returns whether the script pauses at a signal. */
 bool job_script_is_held(void);
 
-/* Ends a script that waits, so that none of its further lines runs. Usually ends this process too. */
+/* Ends a script that waits, so that none of its further lines runs. Usually ends this process too.
+ */
 void job_script_end(void);
 
 #endif

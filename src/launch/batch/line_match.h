@@ -31,9 +31,9 @@ struct line_origins {
     bool (*is_gone)(const char *was, const char *is);
 };
 
-/* Returns the word for the ranks, which the caller frees. Returns NULL if the words differ in a real
- * setting, or if memory runs out. `before` is the preceding word, which may name the option. A word
- * may be a whole command, as behind `bash -c'. */
+/* Returns the word for the ranks, which the caller frees. Returns NULL if the words differ in a
+ * real setting, or if memory runs out. `before` is the preceding word, which may name the option. A
+ * word may be a whole command, as behind `bash -c'. */
 char *line_match_word(const struct line_origins *origins, const char *before, const char *was,
                       const char *is);
 
@@ -41,7 +41,8 @@ char *line_match_word(const struct line_origins *origins, const char *before, co
  * The caller frees it. */
 char *line_move_word(const struct line_origins *origins, const char *was);
 
-/* Calls `take` for each long field in which a result of line_match_word differs from the new word. */
+/* Calls `take` for each long field in which a result of line_match_word differs from the new word.
+ */
 void line_list_labels(const char *kept, const char *is,
                       void (*take)(void *context, const char *kept, const char *is), void *context);
 /* Returns the word with `kept` for each `is` that is a whole field, or the beginning of a path. The

@@ -42,8 +42,12 @@ static bool find_job(struct batch_job *job)
         return false;
     snprintf(id, sizeof id, "%.30s%s%.30s", batch_variable("LSB_JOBID"),
              is_element(index) ? "_" : "", is_element(index) ? index : "");
-    *job = (struct batch_job){.directory = batch_variable("LS_SUBCWD"), .restarts = -1, .start = batch_variable("LSB_JOBPID"),
-        .id = id, .alias = name_job(), .nodes = batch_variable("LSB_MCPU_HOSTS")};
+    *job = (struct batch_job){.directory = batch_variable("LS_SUBCWD"),
+                              .restarts = -1,
+                              .start = batch_variable("LSB_JOBPID"),
+                              .id = id,
+                              .alias = name_job(),
+                              .nodes = batch_variable("LSB_MCPU_HOSTS")};
     return true;
 }
 

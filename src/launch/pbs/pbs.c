@@ -28,7 +28,11 @@ static bool find_job(struct batch_job *job)
         return false;
     snprintf(id, sizeof id, "%.*s", (int)strcspn(name, ".]"), name);
     id[strcspn(id, "[")] = strchr(id, '[') ? '_' : '\0';
-    *job = (struct batch_job){.id = id, .alias = name, .directory = batch_variable("PBS_O_WORKDIR"), .restarts = -1, .start = batch_variable("PBS_JOBCOOKIE")};
+    *job = (struct batch_job){.id = id,
+                              .alias = name,
+                              .directory = batch_variable("PBS_O_WORKDIR"),
+                              .restarts = -1,
+                              .start = batch_variable("PBS_JOBCOOKIE")};
     return true;
 }
 

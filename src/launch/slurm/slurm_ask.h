@@ -25,8 +25,8 @@ const char *slurm_ask_end_time(void);
 int slurm_ask_hosts(struct hosts *hosts, struct error *error);
 
 /* Requeues the job, which must be running, and prints the result. If Slurm's controller does not
- * answer, the request is repeated while the job exists, for at most a day. If the job may not be requeued, its
- * script is submitted as a new job. */
+ * answer, the request is repeated while the job exists, for at most a day. If the job may not be
+ * requeued, its script is submitted as a new job. */
 void slurm_requeue(void);
 /* Adds these hosts to the excluded nodes of the job. Slurm allows that only after the requeue. */
 void slurm_avoid_hosts(const char *hosts);

@@ -40,7 +40,8 @@ static struct source {
 #define SLURM_NEWS_INTERVAL_S 60
 #endif
 static const double interval_s = SLURM_NEWS_INTERVAL_S, longest_interval_s = 600, slow_factor = 20,
-                    query_limit_s = 20, least_interval_s = SLURM_NEWS_INTERVAL_S / 12.0, no_end_s = 4e9;
+                    query_limit_s = 20, least_interval_s = SLURM_NEWS_INTERVAL_S / 12.0,
+                    no_end_s = 4e9;
 
 /* `program` is split into words at blanks. Without ONWARD_INCARNATION, the sweep after a restart of
  * mpirun does not take the child for a process of the task. */
@@ -168,7 +169,8 @@ static void stop_news(void)
     memset(sources, 0, sizeof sources);
 }
 
-const struct batch_listener slurm_listener = {start_news, follow_limit, take_news, may_signal, stop_news};
+const struct batch_listener slurm_listener = {start_news, follow_limit, take_news, may_signal,
+                                              stop_news};
 
 int slurm_hear(void)
 {
@@ -186,8 +188,8 @@ int slurm_hear(void)
     return finish_output(0);
 }
 
-/* The queries come closer together as the end nears. Slurm extends the limit of a suspended job, and
- * then sends SIGCONT. */
+/* The queries come closer together as the end nears. Slurm extends the limit of a suspended job,
+ * and then sends SIGCONT. */
 int slurm_follow_limit(void)
 {
     double end_s = slurm_end_time_s();

@@ -15,7 +15,6 @@
 /* A person does not press Ctrl-C twice within this time. */
 static const double same_interrupt_s = 0.3;
 
-
 int signals_open(struct signals *signals, struct error *error)
 {
     sigset_t caught;
@@ -64,8 +63,8 @@ static void count_interrupt(struct signals *signals)
     signals->interrupt_s = now_s;
 }
 
-/* A plain program writes its own restart files, often on one of these signals. In a job that is to be
- * requeued they warn of its end, so the program is stopped once it has had time for that. */
+/* A plain program writes its own restart files, often on one of these signals. In a job that is to
+ * be requeued they warn of its end, so the program is stopped once it has had time for that. */
 static bool is_for_ranks(const struct task *task, int number)
 {
     const struct batch_system *batch = batch_now();
@@ -165,7 +164,8 @@ void signals_look_at_batch(struct task *task)
 {
     const struct batch_listener *listener = find_listener();
     struct batch_news item;
-    if (task->settings->job.ends_with_host && task->result->hosts_lost > 0 && !task->result->signal) {
+    if (task->settings->job.ends_with_host && task->result->hosts_lost > 0 &&
+        !task->result->signal) {
         task_say(task, "onward: %s will kill this job step with the lost host", batch_now()->name);
         ask_for_stop(task, SIGTERM);
     }

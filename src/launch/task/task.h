@@ -20,7 +20,7 @@ struct task {
     struct board board;
     struct request_queue requests;
     int64_t incarnation;
-    double end_time_s; /* as in the settings, but it follows the job's limit */
+    double end_time_s;  /* as in the settings, but it follows the job's limit */
     struct watch watch; /* the status and the events of that incarnation */
     struct {
         int64_t count;                      /* of mpirun, including standbys that were given up */
