@@ -207,7 +207,7 @@ START_TEST(finds_a_wrong_state)
 {
     FOR_EACH(size, worker, variant)
     {
-        if (size == 1 || single_faults[_i] == CAUSE_CONTRIBUTION)
+        if (size == 1)
             continue;
         struct verdict verdict = play_one(single_faults[_i], false, size, worker, 0, variant);
         EXPECT(verdict, VERDICT_WORKER, size, worker, variant);
@@ -350,7 +350,7 @@ int main(void)
     Suite *suite = suite_create("core_verdict");
     TCase *tests = tcase_create("verdict");
     tcase_add_test(tests, finds_nothing_where_nothing_is);
-    tcase_add_loop_test(tests, finds_a_wrong_state, 0, 4);
+    tcase_add_loop_test(tests, finds_a_wrong_state, 0, 3);
     tcase_add_loop_test(tests, finds_a_wrong_bit_in_a_doubled_step, 0, 4);
     tcase_add_test(tests, finds_who_is_always_wrong);
     tcase_add_loop_test(tests, tells_the_program, 0, (int)(sizeof programs / sizeof *programs));
