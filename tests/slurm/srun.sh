@@ -17,6 +17,14 @@ END
 computed() { [ "$(grep -c 'step [0-9]* [0-9a-f]*$' "$work/$1.log" 2>/dev/null)" -ge "$2" ]; } # TASK STEP
 # trains_on TASK: two more steps end
 trains_on() { await 600 computed "$1" $(($(grep -c 'step [0-9]* [0-9a-f]*$' "$work/$1.log" 2>/dev/null || true) + 2)); }
+# find_rank: sets $rank_node, which is not the job script's, $rank_pid and $spare. Slurm chooses which node stays the spare.
+find_rank() {
+    for rank_node in n1 n2; do
+        spare=n$((3 - ${rank_node#n}))
+        if rank_pid=$(on $rank_node "pgrep -n -f '[o]nward_script.py --job-step'"); then return; fi
+    done
+    fail "no rank runs on n1 or n2"
+}
 # lose TASK NODE: the training goes on from a copy
 lose() {
     starts_before=$(events "$1" epoch)

@@ -31,17 +31,18 @@ sort shown.onward | diff "$work/shown.log" - || fail "the ranks get something el
 grep -q '^1: input$' shown. && grep -q '^status 4$' shown. || fail "srun itself shows no input and no status"
 grep -v '^onward: ' refused.onward | diff refused. - || fail "a wrong option gets another answer than srun's"
 
-for node in n0 n1; do
-    on $node "ss -Hltnp | grep -E ' 0.0.0.0:[0-9].*(onward-|prte)'" >"$work/ports.log" || fail "onward has no port on $node"
+find_rank
+for node in n0 "$rank_node"; do
+    on "$node" "ss -Hltnp | grep -E ' 0.0.0.0:[0-9].*(onward-|prte)'" >"$work/ports.log" || fail "onward has no port on $node"
     ! grep -vE ':15[0-4][0-9][0-9] ' "$work/ports.log" || fail "onward listens outside of ONWARD_PORTS on $node"
 done
 
-lose lines n1
+lose lines "$rank_node"
 trains_on lines
-on n2 "pgrep -f 'starts.py slurm n0'" >/dev/null || fail "no rank runs on the spare"
+on "$spare" "pgrep -f '[s]tarts.py slurm n0'" >/dev/null || fail "no rank runs on the spare"
 rm "$CUES/slow"
 job_ends 300 "$job" COMPLETED 0:0
 sed -n 's/^0: //p' "$work/lines.log" >"$work/lines.out"
 is_as_under_torchrun lines "$work/lines.out"
 [ "$(cat counted)" = $STEPS ] || fail "the script's next command saw $(cat counted) steps"
-nothing_runs n0 n2
+nothing_runs n0 "$spare"

@@ -34,19 +34,19 @@ fi
 outlives() {
     submit_training "$1" -N 3 --ntasks-per-node=1 -c 2 --no-kill
     await 600 computed "$1" 8
-    rank=$(on n1 "pgrep -n -f 'job-step.*train.py'")
-    ! on n1 test -e "/proc/$rank/root$builddir/onward" || fail "$1: the rank sees the host's files"
-    lose "$1" n1
+    find_rank
+    ! on "$rank_node" test -e "/proc/$rank_pid/root$builddir/onward" || fail "$1: the rank sees the host's files"
+    lose "$1" "$rank_node"
     trains_on "$1"
     rm "$CUES/slow"
     job_ends 300 "$job" COMPLETED 0:0
     is_as_under_torchrun "$1" "$work/$1.log"
-    revive n1
+    revive "$rank_node"
 }
 
 [ -z "$apptainer" ] || outlives apptainer <<END
 export PATH=\$PATH:$(dirname "$apptainer")
-onward srun --task apptainer -N 2 -n 2 sh -c "apptainer -s exec --cleanenv --contain --pwd \$PWD -B $mounts,\$PWD \
+onward srun --task apptainer -N 2 -n 2 sh -c "apptainer -s exec --userns --cleanenv --contain --pwd \$PWD -B $mounts,\$PWD \
     --env PYTHONPATH=$packages,CUES=$CUES,STEPS=$STEPS,GLOO_SOCKET_IFNAME=eth0,OMP_NUM_THREADS=1,PYTHONDONTWRITEBYTECODE=1 '$image' \
     '$inside' -m torch.distributed.run --nnodes 2 --rdzv-backend c10d --rdzv-endpoint \$first:29500 '$script'"
 END
