@@ -61,7 +61,7 @@ void layout_take_hosts(struct layout *layout, const uint32_t *hosts)
 uint32_t layout_seat_members(const struct layout *layout, const bool *is_usable,
                              uint32_t host_count, bool is_crowded, uint32_t *seats)
 {
-    uint32_t usable[HOSTS_MAX], count = 0;
+    uint32_t usable[HOSTS_MAX] = {0}, count = 0;
     for (uint32_t host = 0; host < host_count; host++)
         if (is_usable[host])
             usable[count++] = host;
