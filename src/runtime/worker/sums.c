@@ -139,8 +139,10 @@ void sums_opened(struct onward *ow)
     ow->worker->sums.exchanges = 0;
     sum_confine(ow->worker->sums.sum, NULL, NULL, 0, 0);
     int here = (int)seats_count_workers(&ow->seats, ow->host);
+    /* A relay that spins takes a core from the programs that it waits for. */
     sum_expect_crowd(ow->worker->sums.sum,
-                     sched_getaffinity(0, sizeof cores, &cores) == 0 && here > CPU_COUNT(&cores));
+                     ow->occupant.is_relay || (sched_getaffinity(0, sizeof cores, &cores) == 0 &&
+                                               here > CPU_COUNT(&cores)));
 }
 
 void sums_start(struct onward *ow)
