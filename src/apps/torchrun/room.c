@@ -107,10 +107,10 @@ void room_note_kill(struct room *room)
 
 void room_note_full(struct room *room, const struct snapshot_file *file)
 {
-    char text[WARNING_BYTES];
+    char text[WARNING_BYTES], buffer[PATH_MAX];
     const char *directory = file->tier == STORAGE_NOWHERE
                                 ? room->ow->run.path
-                                : host_room_place(room->ow, file->tier, NULL).directory;
+                                : host_room_place(room->ow, file->tier, buffer).directory;
     snprintf(text, sizeof text, "%.60s has no space left in %.160s", room->ow->host, directory);
     if (file->tier == STORAGE_NOWHERE)
         onward_warn(room->ow, text);
