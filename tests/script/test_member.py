@@ -18,11 +18,13 @@ def ends():
         listener.bind("\0" + address)
         listener.listen()
         listener.settimeout(600)
-        script = thread.submit(member.Member, address)
+        script = member.Member()
+        connecting = thread.submit(script.connect, address)
         with listener.accept()[0] as connection:
             connection.settimeout(600)
             socket.send_fds(connection, [HEAD.pack(member.WELCOME, member.VERSION, 0, 0, 0) + b"{}"], [0])
-            yield script.result(), connection, thread
+            connecting.result()
+            yield script, connection, thread
 
 
 def receive(connection):

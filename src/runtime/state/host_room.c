@@ -64,7 +64,7 @@ struct saved_place host_room_place(const struct onward *ow, enum storage_tier ti
         place.directory = local_disk_find();
     if (tier != STORAGE_NOWHERE)
         return place;
-    bool fits = file_join(buffer, PATH_MAX, ow->run.path, "ckpt", NULL) == ONWARD_OK;
+    bool fits = buffer && file_join(buffer, PATH_MAX, ow->run.path, "ckpt", NULL) == ONWARD_OK;
     return (struct saved_place){.directory = fits ? buffer : NULL};
 }
 
