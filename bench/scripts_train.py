@@ -45,6 +45,7 @@ def train_steadily():
         optimizer.zero_grad()
         torch._foreach_add_(corners, RANK + 1)
         note(step)
+    dist.destroy_process_group()  # PyTorch may abort at the exit otherwise.
 
 
 def train_on_loader():

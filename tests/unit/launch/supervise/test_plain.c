@@ -165,6 +165,7 @@ START_TEST(a_late_failure_earns_a_restart_only_if_a_host_was_lost)
     monitor.plain = &plain;
     monitor.timing = (struct timing){.seen_s = 0.001, .down_s = 62};
     monitor.detector.beats = beats_create(&(struct beats_settings){.detect_s = 5, .host = "n0"});
+    task.result = &(struct supervise_result){.exit_code = 0};
     task.watch.seen = true;
     task.supervisor.run.outcome = OUTCOME_ENDED;
     task.places = &(struct places){.is_alone = true};
