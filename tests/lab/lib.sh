@@ -29,6 +29,8 @@ work=$builddir/lab-work/$(basename "$0") # so that none is how another one begin
 export ONWARD_DIR="$work" TRIAL_END_HELD="$work/end-held"
 # shellcheck source=tests/mpi/lib/json.sh
 . "$srcdir/tests/mpi/lib/json.sh"
+# shellcheck source=tests/mpi/lib/rank_words.sh
+. "$srcdir/tests/mpi/lib/rank_words.sh"
 machine_cores=$(nproc --all)
 backgrounds=
 said=
@@ -67,7 +69,7 @@ teardown() { # ends what was launched, then the hosts with all that is on them
         echo "FAIL: the lab does not go down: $(ls -A "/run/$LAB_NAME" 2>&1); $(ip -o link show "$LAB_NAME" 2>&1)"
         status=1
     fi
-    queries_were_valid && own_code_has_not_crashed || status=1
+    queries_were_valid && spoke_of_ranks && own_code_has_not_crashed || status=1
     if [ $status = 0 ]; then rm -rf "$work"; fi
     exit $status
 }

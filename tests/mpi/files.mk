@@ -28,6 +28,7 @@ EXTRA_DIST += \
 	tests/mpi/lib/copies.sh \
 	tests/mpi/lib/farm.sh \
 	tests/mpi/lib/json.sh \
+	tests/mpi/lib/rank_words.sh \
 	tests/mpi/lib/leaks.supp \
 	tests/mpi/lib/lib.sh \
 	tests/mpi/lib/pages.sh \

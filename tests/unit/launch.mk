@@ -28,7 +28,9 @@ unit_tests += \
 	tests/unit/cli/drill/test_strike \
 	tests/unit/cli/base/test_nearest \
 	tests/unit/cli/top/test_screen \
+	tests/unit/cli/view/test_rank_story \
 	tests/unit/cli/view/test_text \
+	tests/unit/launch/follow/test_failure \
 	tests/unit/launch/detect/test_unheard
 tests_unit_apps_farm_commands_test_commands_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_apps_farm_commands_test_commands_LDADD = libcli.la $(store_test_ldadd)
@@ -97,6 +99,10 @@ tests_unit_cli_base_test_nearest_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cfla
 tests_unit_cli_base_test_nearest_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_top_test_screen_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_cli_top_test_screen_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_view_test_rank_story_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_view_test_rank_story_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_launch_follow_test_failure_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_launch_follow_test_failure_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_view_test_text_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_cli_view_test_text_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_detect_test_unheard_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
@@ -109,7 +115,7 @@ tests_unit_launch_task_test_notify_SOURCES = tests/unit/launch/task/test_notify.
 tests_unit_launch_task_test_notify_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags) \
 	-DNOTIFY_LIMIT_S=0.5 -DNOTIFY_GATHER_S=1000.0 -DNOTIFY_APART_S=1000.0
 tests_unit_launch_task_test_notify_LDADD = libcli.la $(store_test_ldadd)
-script_tests += tests/unit/launch/supervise/notify.sh tests/unit/launch/follow/monitor.sh
+script_tests += tests/unit/launch/supervise/notify.sh tests/unit/launch/follow/monitor.sh tests/unit/launch/follow/rank_words.sh
 script_tests += tests/unit/cli/report/report.sh tests/unit/cli/report/report_page.sh
 EXTRA_DIST += tests/unit/cli/report/report_lib.sh
 unit_tests += tests/unit/host/keeper/test_channel

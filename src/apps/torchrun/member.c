@@ -172,6 +172,10 @@ static void look_at_end(struct member *member)
     double wait_s = others_first_s - (member->failed_s > 0 ? clock_now_s() - member->failed_s : 0);
     if (result->signal == 0 && wait_s > 0)
         sleep_s(wait_s);
+    char ended[32] = "";
+    if (result->signal == 0 || !member->process->is_of_step) /* Only a parent learns the signal. */
+        notice_name_end(result->exit_status, result->signal, ended, sizeof ended);
+    news_tell_end(member->ow, ended, result->signal == 0 ? member->error : "");
     if (result->signal == 0 && member->ow->complete_step == 0 &&
         member->process->settings->max_restarts == 0)
         abort_task(member, result->exit_status);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/keeper_call.h"
 #include "base/say.h"
@@ -14,20 +15,21 @@
 static const double answer_limit_s = 1;
 
 /* Releases the request. Returns the answer, which the caller releases, or NULL. */
-static json_t *call_launcher(struct onward *ow, json_t *request, const char *text)
+static json_t *call_launcher(struct onward *ow, json_t *request, const char *text, double limit_s)
 {
     char line[SCRIPT_TEXT_BYTES + 1];
     snprintf(line, sizeof line, "%s", text);
     for (char *each = run_file_mend_text(line); *each; each++) /* The text goes to a terminal. */
         if ((unsigned char)*each < ' ')
             *each = ' ';
-    json_object_update_new(request, json_pack("{s:s, s:I, s:s}", "kind", "script", "incarnation",
-                                              (json_int_t)ow->run.incarnation, "text", line));
+    json_object_update_missing_new(request,
+                                   json_pack("{s:s, s:I, s:s}", "kind", "script", "incarnation",
+                                             (json_int_t)ow->run.incarnation, "text", line));
     char *dumped = keeper_call_is_possible() ? json_dumps(request, JSON_COMPACT) : NULL;
     int call = dumped ? keeper_call(dumped) : -1;
-    if (call < 0)
+    if (call < 0 && *line)
         say("%s", line);
-    char *answered = keeper_call_await(&call, answer_limit_s);
+    char *answered = keeper_call_await(&call, limit_s);
     json_t *answer = answered ? json_loads(answered, 0, NULL) : NULL;
     keeper_call_end(&call);
     free(answered);
@@ -38,7 +40,20 @@ static json_t *call_launcher(struct onward *ow, json_t *request, const char *tex
 
 void news_tell(struct onward *ow, const char *what, const char *text)
 {
-    json_decref(call_launcher(ow, json_pack("{s:s}", "what", what), text));
+    json_decref(call_launcher(ow, json_pack("{s:s}", "what", what), text, answer_limit_s));
+}
+
+/* The answer only shows that the news has arrived before this member's own end. */
+void news_tell_end(struct onward *ow, const char *ended, const char *error)
+{
+    static const double arrival_limit_s = 0.1;
+    char host[RUNDIR_HOST_BYTES] = "";
+    gethostname(host, sizeof host - 1);
+    if (keeper_call_is_possible())
+        json_decref(call_launcher(ow,
+                                  json_pack("{s:s, s:i, s:s, s:s}", "kind", "rank_end", "rank",
+                                            ow->role.rank, "host", host, "ended", ended),
+                                  error, arrival_limit_s));
 }
 
 enum news_verdict news_tell_error(struct onward *ow, const char *text, enum script_stage stage,
@@ -51,7 +66,7 @@ enum news_verdict news_tell_error(struct onward *ow, const char *text, enum scri
         call_launcher(ow,
                       json_pack("{s:s, s:s, s:i, s:I}", "what", "error", "in", where, "rank",
                                 ow->role.rank, "step", (json_int_t)restored_step),
-                      text);
+                      text, answer_limit_s);
     json_unpack(answer, "{s:s}", "value", &value);
     enum news_verdict verdict = !strcmp(value, "end")       ? NEWS_END
                                 : !strcmp(value, "restart") ? NEWS_RESTART

@@ -22,4 +22,7 @@ enum news_verdict {
 enum news_verdict news_tell_error(struct onward *ow, const char *text, enum script_stage stage,
                                   int64_t restored_step);
 
+/* Tells how this member's rank has failed. `ended` is like "SIGSEGV", or "" if that is unknown. */
+void news_tell_end(struct onward *ow, const char *ended, const char *error);
+
 #endif

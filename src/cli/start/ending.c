@@ -15,6 +15,7 @@
 #include "cli/start/follower.h"
 #include "cli/start/growing_job.h"
 #include "cli/start/next_job.h"
+#include "cli/start/start.h"
 #include "cli/view/progress.h"
 #include "launch/batch/batch.h"
 #include "launch/supervise/rehearsal.h"
@@ -118,12 +119,13 @@ static void add_unsaved(const struct rundir *rundir, char *text, size_t text_byt
     json_decref(texts);
 }
 
-static void tell_suspects(const struct rundir *rundir)
+static void tell_suspects(const struct rundir *rundir, bool has_fixed_ranks)
 {
-    char line[HEALTH_LINE_BYTES];
+    char line[HEALTH_LINE_BYTES], text[PROGRESS_LINE_BYTES];
     json_t *suspects = health_record_load(rundir_path(rundir));
     for (size_t i = 0; i < json_array_size(suspects); i++)
-        say("%s", health_record_describe(json_array_get(suspects, i), line));
+        say("%s", progress_reason(health_record_describe(json_array_get(suspects, i), line), "",
+                                  has_fixed_ranks, text));
     json_decref(suspects);
 }
 
@@ -143,22 +145,25 @@ int ending_report(const struct launch_options *options, struct supervise_result 
         correct_step(rundir, record, &result->status);
     if (options->json)
         return print_result_json(result, task, place);
-    struct progress_end end = {.task = task,
-                               .state = result->state,
-                               .text = result->text,
-                               .step = result->status.step,
-                               .step_count = result->status.step_count,
-                               .unit = is_farm ? "command" : "step",
-                               .seconds = result->seconds,
-                               .losses = result->status.losses,
-                               .restarts = result->restarts,
-                               .place = place,
-                               .hosts_lost = result->hosts_lost};
+    char reason[PROGRESS_LINE_BYTES];
+    struct progress_end end = {
+        .task = task,
+        .state = result->state,
+        .text = progress_reason(result->text, result->told, start_is_world(record), reason),
+        .step = result->status.step,
+        .step_count = result->status.step_count,
+        .unit = is_farm ? "command" : "step",
+        .seconds = result->seconds,
+        .losses = result->status.losses,
+        .restarts = result->restarts,
+        .place = place,
+        .hosts_lost = result->hosts_lost,
+        .has_fixed_ranks = start_is_world(record)};
     progress_end_line(&end, text, sizeof text);
     add_doubt(rundir, text, sizeof text);
     add_unsaved(rundir, text, sizeof text);
     if (!options->quiet)
-        tell_suspects(rundir);
+        tell_suspects(rundir, end.has_fixed_ranks);
     if (result->exit_code != 0) {
         fprintf(stderr, "onward: %s\n", text); /* say() would cut the line short. */
         if (is_resumable)

@@ -136,6 +136,7 @@ static void show_news(struct follower *follower)
     watch_end(watch);
     if (watch->seen && watch->status.exit_code < 0)
         follower->viewer.viewer.status(&follower->viewer, &watch->status);
+    follower->viewer.viewer.turn(&follower->viewer);
 }
 
 static void ask_to_stop(struct rundir *rundir)
@@ -151,6 +152,7 @@ static void ask_to_stop(struct rundir *rundir)
 /* Returns the exit status. A task of an earlier release has only the status to tell it. */
 static int conclude(const struct rundir *rundir, struct follower_settings settings)
 {
+    char text[PROGRESS_LINE_BYTES];
     struct run_status status;
     int exit_code = read_exit(rundir, "exit_code");
     bool has_ended =
@@ -164,7 +166,8 @@ static int conclude(const struct rundir *rundir, struct follower_settings settin
             rundir_path(rundir));
     else if (!settings.is_silent && (exit_code != 0 || !settings.is_quiet))
         say("task %s: %s at step %" PRId64 "%s%s", status.task, status.state, status.step,
-            *status.text ? ": " : "", status.text);
+            *status.text ? ": " : "",
+            progress_reason(status.text, status.told, rundir_has_fixed_ranks(rundir), text));
     return exit_code;
 }
 
@@ -181,6 +184,8 @@ int follower_run(struct rundir *rundir, struct follower_settings settings)
     sigprocmask(SIG_BLOCK, &signals, NULL);
     follower.rundir = rundir;
     task_viewer_init(&follower.viewer, settings.is_quiet);
+    if (rundir_has_fixed_ranks(rundir))
+        task_viewer_tell_ranks(&follower.viewer, false);
     output_init(&follower.output, &follower.viewer.viewer, STDOUT_FILENO, -1);
     watch_start(&follower.watch, rundir, settings.shown_incarnations + 1);
     for (bool runs = true, has_asked = false; runs;) {
@@ -196,6 +201,6 @@ int follower_run(struct rundir *rundir, struct follower_settings settings)
     }
     watch_end(&follower.watch);
     output_end(&follower.output);
-    display_clear(&follower.viewer.display);
+    task_viewer_end(&follower.viewer);
     return conclude(rundir, settings);
 }

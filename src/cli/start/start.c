@@ -164,8 +164,10 @@ static void describe(const struct task_record *record, const struct rundir *rund
         snprintf(line, line_bytes, "task %s in %s", record->task, rundir_path(rundir));
         return;
     }
-    int used = snprintf(line, line_bytes, "task %s in %s, %u worker%s", record->task,
-                        rundir_path(rundir), record->workers, record->workers == 1 ? "" : "s");
+    int used =
+        snprintf(line, line_bytes, "task %s in %s, %u %s%s", record->task, rundir_path(rundir),
+                 record->workers, start_is_world(record) ? "rank" : "worker",
+                 record->workers == 1 ? "" : "s");
     if (!*record->hosts || command->is_plain || used < 0 || (size_t)used >= line_bytes)
         return;
     network_find("/sys/class", devices, sizeof devices);
@@ -205,6 +207,9 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     viewer.keeps_stdout = options->json;
     if (viewer.has_ranks || !strcmp(record->program, "run") || !strcmp(record->program, "plain"))
         viewer.viewer.bytes = task_viewer_show_bytes;
+    settings.has_fixed_ranks = start_is_world(record);
+    if (settings.has_fixed_ranks)
+        task_viewer_tell_ranks(&viewer, script_start_has_job_step(record));
     supervise_defaults(&settings);
     settings.waits_for_members = viewer.has_ranks;
     settings.wait_s = record->lost_hosts.wait_s;
@@ -228,7 +233,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     if (allotment->command.is_plain)
         settings.plain = &plain;
     int code = supervise(&settings, &result, error);
-    display_clear(&viewer.display);
+    task_viewer_end(&viewer);
     if (result.has_moved) {
         notify_hand_over(notify);
         return ending_follow(options, &paths->succession, rundir, &result);

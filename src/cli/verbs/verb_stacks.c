@@ -60,15 +60,16 @@ static int ask(const struct stacks_input *input, const struct rundir *rundir,
                      input->wait.wait_s);
 }
 
-static int show(const struct stacks_input *input, json_t *answer)
+static int show(const struct stacks_input *input, const struct rundir *rundir, json_t *answer)
 {
     const json_t *groups = json_object_get(answer, "groups");
     bool has_workers = json_array_size(groups) > 0;
+    const char *noun = rundir_has_fixed_ranks(rundir) ? "rank" : "worker";
     if (has_workers && input->task.json)
         return print_json(answer);
     if (!has_workers)
-        say("task %s has no worker that has begun its steps", input->task.task);
-    stacks_print(groups, stdout);
+        say("task %s has no %s that has begun its steps", input->task.task, noun);
+    stacks_print(groups, noun, stdout);
     json_decref(answer);
     return finish_output(!has_workers);
 }
@@ -84,7 +85,7 @@ static int stacks_main(int argc, char **argv)
     if (code == ONWARD_OK)
         code = ask(&input, rundir, &standing, &error);
     int exit_code = code == ONWARD_OK
-                        ? show(&input, run_file_load(rundir_path(rundir), STACKS_ANSWER))
+                        ? show(&input, rundir, run_file_load(rundir_path(rundir), STACKS_ANSWER))
                         : say_error(&error);
     rundir_close(rundir);
     return exit_code;

@@ -105,7 +105,7 @@ static void print_loss(const char *cause, uint32_t steps, double steps_per_s)
     printf(" (%s)", text);
 }
 
-static void print_running(const struct run_status *status)
+static void print_workers(const struct run_status *status)
 {
     char text[PROGRESS_LINE_BYTES];
     printf("%-12s %u, %u spare, ", "workers", status->workers, status->spares);
@@ -117,6 +117,15 @@ static void print_running(const struct run_status *status)
     progress_slow(&status->slow, text, sizeof text);
     if (status->slow.count)
         row("slow", text);
+}
+
+static void print_running(const struct run_status *status, bool has_fixed_ranks)
+{
+    char text[PROGRESS_LINE_BYTES];
+    if (has_fixed_ranks)
+        number_row("ranks", status->workers);
+    else
+        print_workers(status);
     if (status->at_risk.is_known) {
         printf("%-12s ", "at risk");
         print_loss("a failed process now loses", status->at_risk.process_steps,
@@ -127,19 +136,21 @@ static void print_running(const struct run_status *status)
     printf("%-12s ", "in flight");
     print_flight("partner", &status->in_flight.partner, "; ");
     print_flight("shared", &status->in_flight.shared, "\n");
-    printf("%-12s process %lld on %s\n", "controller", (long long)status->pid, status->host);
+    if (!has_fixed_ranks)
+        printf("%-12s process %lld on %s\n", "controller", (long long)status->pid, status->host);
     if (status->pace.eta_s >= 0) {
         progress_duration(status->pace.eta_s, text, sizeof text);
         row("time left", text);
     }
 }
 
-static void print_suspects(const struct rundir *rundir)
+static void print_suspects(const struct rundir *rundir, bool has_fixed_ranks)
 {
-    char line[HEALTH_LINE_BYTES];
+    char line[HEALTH_LINE_BYTES], text[PROGRESS_LINE_BYTES];
     json_t *suspects = health_record_load(rundir_path(rundir));
     for (size_t i = 0; i < json_array_size(suspects); i++)
-        row("health", health_record_describe(json_array_get(suspects, i), line));
+        row("health", progress_reason(health_record_describe(json_array_get(suspects, i), line), "",
+                                      has_fixed_ranks, text));
     json_decref(suspects);
 }
 
@@ -155,7 +166,8 @@ static int print_table(const struct rundir *rundir, const char *task,
                        const struct standing *standing)
 {
     const struct run_status *status = &standing->status;
-    char disk[PROGRESS_SIZE_BYTES], memory[PROGRESS_SIZE_BYTES];
+    char disk[PROGRESS_SIZE_BYTES], memory[PROGRESS_SIZE_BYTES], text[PROGRESS_LINE_BYTES];
+    bool has_fixed_ranks = rundir_has_fixed_ranks(rundir);
     row("task", task);
     row("state", standing->state);
     row("directory", rundir_path(rundir));
@@ -170,17 +182,19 @@ static int print_table(const struct rundir *rundir, const char *task,
                    (long long)status->step_count);
         else if (status->step < RUNDIR_ENDLESS_STEPS)
             printf("%-12s %lld s\n", "running for", (long long)status->step);
-        number_row("incarnation", status->incarnation);
-        number_row("lineup", status->epoch);
+        if (!has_fixed_ranks) {
+            number_row("incarnation", status->incarnation);
+            number_row("lineup", status->epoch);
+        }
         print_checkpoints(status, standing->owned);
         print_metrics(status);
         if (standing->owned)
-            print_running(status);
-        print_suspects(rundir);
+            print_running(status, has_fixed_ranks);
+        print_suspects(rundir, has_fixed_ranks);
         print_unsaved(rundir);
         row("updated", status->time);
         if (status->text[0])
-            row("text", status->text);
+            row("text", progress_reason(status->text, status->told, has_fixed_ranks, text));
     }
     return finish_output(0);
 }

@@ -6,5 +6,7 @@ libcli_la_SOURCES += \
 	src/cli/view/display.h \
 	src/cli/view/progress.c \
 	src/cli/view/progress.h \
+	src/cli/view/rank_story.c \
+	src/cli/view/rank_story.h \
 	src/cli/view/task_viewer.c \
 	src/cli/view/task_viewer.h

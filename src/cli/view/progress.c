@@ -7,6 +7,7 @@
 
 #include "base/words.h"
 #include "launch/follow/event.h"
+#include "launch/follow/rank_words.h"
 
 enum { TELL_STATE_BYTES = 1000000000, SLOW_SHOWN = 3 };
 
@@ -72,7 +73,8 @@ void progress_slow(const struct run_slow *slow, char *text, size_t text_bytes)
     words_add(&words, ": steps take %.0f %% longer", 100 * slow->cost);
 }
 
-void progress_status(const struct run_status *status, char *text, size_t text_bytes)
+void progress_status(const struct run_status *status, const char *noun, char *text,
+                     size_t text_bytes)
 {
     struct words words = words_start(text, text_bytes);
     bool has_steps = status->step_count < RUNDIR_ENDLESS_STEPS;
@@ -85,7 +87,7 @@ void progress_status(const struct run_status *status, char *text, size_t text_by
     for (uint32_t i = 0; i < status->metric_count && i < RUNDIR_METRICS; i++)
         if (strcmp(status->metrics[i].name, "samples_per_step") != 0)
             words_add(&words, "  %.31s %.4g", status->metrics[i].name, status->metrics[i].value);
-    words_add(&words, "  %u worker%s", status->workers, plural(status->workers));
+    words_add(&words, "  %u %s%s", status->workers, noun, plural(status->workers));
     if (status->spares)
         words_add(&words, " + %u spare", status->spares);
     if (status->slow.count)
@@ -284,6 +286,14 @@ bool progress_event(struct progress_events *events, const json_t *event, char *t
     return words.used > 0;
 }
 
+const char *progress_reason(const char *reason, const char *told, bool has_fixed_ranks,
+                            char text[PROGRESS_LINE_BYTES])
+{
+    if (has_fixed_ranks)
+        rank_words(*told ? told : reason, text, PROGRESS_LINE_BYTES);
+    return has_fixed_ranks ? text : reason;
+}
+
 static void add_steps(struct words *words, const struct progress_end *end)
 {
     if (end->step_count >= RUNDIR_ENDLESS_STEPS)
@@ -303,7 +313,9 @@ void progress_end_line(const struct progress_end *end, char *text, size_t text_b
     progress_duration(end->seconds, duration, sizeof duration);
     words_add(&words, "task %s %s", end->task, end->state);
     add_steps(&words, end);
-    words_add(&words, ", %s, %u member%s lost", duration, end->losses, plural(end->losses));
+    words_add(&words, ", %s", duration);
+    if (!end->has_fixed_ranks)
+        words_add(&words, ", %u member%s lost", end->losses, plural(end->losses));
     if (end->hosts_lost)
         words_add(&words, ", %u host%s lost", end->hosts_lost, plural(end->hosts_lost));
     if (end->restarts)

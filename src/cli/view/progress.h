@@ -17,7 +17,8 @@ const char *progress_bytes(uint64_t bytes, char text[PROGRESS_SIZE_BYTES]);
 void progress_slow(const struct run_slow *slow, char *text, size_t text_bytes);
 
 /* "step 300/600  loss 0.4123  accuracy 0.871  3 workers  51234 samples/s  12 s left" */
-void progress_status(const struct run_status *status, char *text, size_t text_bytes);
+void progress_status(const struct run_status *status, const char *noun, char *text,
+                     size_t text_bytes);
 
 /* Losses are collected here, and printed in the line of the next epoch. */
 struct progress_events {
@@ -29,6 +30,11 @@ struct progress_events {
 /* Writes the event's line to text. Returns false for an event that gets no line. */
 bool progress_event(struct progress_events *events, const json_t *event, char *text,
                     size_t text_bytes);
+
+/* Returns `reason` as a user is to read it. The user of fixed ranks gets `told` unless that is "",
+ * and gets it in `text`. */
+const char *progress_reason(const char *reason, const char *told, bool has_fixed_ranks,
+                            char text[PROGRESS_LINE_BYTES]);
 
 /* "task t complete after 600 steps, 41 s, 1 member lost: /runs/t/result.h5" */
 struct progress_end {
@@ -42,6 +48,7 @@ struct progress_end {
     int restarts;
     const char *place; /* for complete: the result, or the run directory */
     uint32_t hosts_lost;
+    bool has_fixed_ranks; /* Each loss is a restart, so only those are counted. */
 };
 void progress_end_line(const struct progress_end *end, char *text, size_t text_bytes);
 

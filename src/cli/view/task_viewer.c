@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "apps/gang/gang_streams.h"
+#include "base/clock.h"
 #include "launch/detect/stacks.h"
 #include "launch/follow/event.h"
 
@@ -16,7 +17,7 @@ static void show_stacks(struct task_viewer *viewer, const json_t *groups)
     FILE *file = groups ? open_memstream(&text, &size) : NULL;
     if (!file)
         return;
-    stacks_print(groups, file);
+    stacks_print(groups, viewer->story.tell ? "rank" : "worker", file);
     if (fclose(file) == 0)
         display_bytes(&viewer->display, STDERR_FILENO, text, size);
     free(text);
@@ -29,7 +30,9 @@ static void show_event(void *context, const json_t *event, bool in_seconds, doub
     bool is_warning = !strcmp(event_text(event, "event"), "warning");
     viewer->events.in_seconds = in_seconds || viewer->counts_seconds;
     viewer->events.restart_s = restart_s;
-    if (progress_event(&viewer->events, event, text, sizeof text))
+    if (viewer->story.tell)
+        rank_story_event(&viewer->story, event, clock_now_s());
+    else if (progress_event(&viewer->events, event, text, sizeof text))
         (is_warning ? display_warning : display_line)(&viewer->display, text);
     show_stacks(viewer, json_object_get(event, "stacks"));
 }
@@ -38,15 +41,21 @@ static void show_status(void *context, const struct run_status *status)
 {
     struct task_viewer *viewer = context;
     char text[PROGRESS_LINE_BYTES];
+    if (viewer->story.tell)
+        rank_story_status(&viewer->story, status, clock_now_s());
     if (viewer->has_ranks) /* A line of status would disturb the ranks' own progress bars. */
         return;
-    progress_status(status, text, sizeof text);
+    progress_status(status, viewer->story.tell ? "rank" : "worker", text, sizeof text);
     display_status(&viewer->display, text);
 }
 
 static void show_warning(void *context, const char *text)
 {
-    display_warning(&((struct task_viewer *)context)->display, text);
+    struct task_viewer *viewer = context;
+    if (viewer->story.tell)
+        rank_story_line(&viewer->story, text);
+    else
+        display_warning(&viewer->display, text);
 }
 
 /* Undoes the escapes of gang_streams.h. An escape may be split between two calls. */
@@ -87,6 +96,8 @@ void task_viewer_show_bytes(void *context, const char *bytes, size_t size)
 static void turn(void *context)
 {
     struct task_viewer *viewer = context;
+    if (viewer->story.tell)
+        rank_story_look(&viewer->story, clock_now_s());
     if (viewer->look)
         viewer->look(viewer->look_context, &viewer->display);
 }
@@ -96,4 +107,27 @@ void task_viewer_init(struct task_viewer *viewer, bool quiet)
     *viewer = (struct task_viewer){
         .viewer = {viewer, show_event, show_status, show_warning, show_output, turn, NULL}};
     display_init(&viewer->display, quiet);
+}
+
+static void show_story(void *context, const char *line, bool is_urgent)
+{
+    (is_urgent ? display_warning : display_line)(context, line);
+}
+
+/* A person at a terminal wonders sooner than the reader of a job's output. */
+void task_viewer_tell_ranks(struct task_viewer *viewer, bool is_job_step)
+{
+    static const double terminal_patience_s = 20, file_patience_s = 120;
+    viewer->story = (struct rank_story){.tell = show_story,
+                                        .context = &viewer->display,
+                                        .patience_s = viewer->display.terminal ? terminal_patience_s
+                                                                               : file_patience_s,
+                                        .is_job_step = is_job_step};
+}
+
+void task_viewer_end(struct task_viewer *viewer)
+{
+    if (viewer->story.tell)
+        rank_story_end(&viewer->story);
+    display_clear(&viewer->display);
 }

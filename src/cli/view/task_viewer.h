@@ -3,14 +3,16 @@
 #define CLI_TASK_VIEWER_H
 
 #include "cli/view/display.h"
+#include "cli/view/rank_story.h"
 #include "launch/follow/viewer.h"
 
 struct task_viewer {
     struct viewer viewer; /* for the launcher */
     struct display display;
     struct progress_events events;
-    bool has_ranks;      /* The output comes through gang_tee.c. */
-    bool counts_seconds; /* The task has no steps, as a gang. */
+    struct rank_story story; /* takes the place of `events` if it has a `tell` */
+    bool has_ranks;          /* The output comes through gang_tee.c. */
+    bool counts_seconds;     /* The task has no steps, as a gang. */
     bool keeps_stdout; /* Standard output is for JSON, so a gang's output goes to standard error. */
     bool is_escaped[2]; /* for standard error and output: the last byte was GANG_ESCAPE */
     /* A verb may show more in each turn. */
@@ -20,6 +22,12 @@ struct task_viewer {
 
 /* Leaves `look` NULL. The struct must not move afterwards. */
 void task_viewer_init(struct task_viewer *viewer, bool quiet);
+
+/* Makes the viewer speak to a user whose program has fixed ranks. */
+void task_viewer_tell_ranks(struct task_viewer *viewer, bool is_job_step);
+
+/* Shows what has been held back, and takes the live line away. */
+void task_viewer_end(struct task_viewer *viewer);
 
 /* A value for viewer.bytes, which is NULL at first. */
 void task_viewer_show_bytes(void *context, const char *bytes, size_t size);

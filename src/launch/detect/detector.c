@@ -127,8 +127,8 @@ static void tell_kill(const struct detector *detector, const struct run_status *
         detector->settings.note_hang(detector->settings.context, finding->pid);
     stacks_add_sources(stacks);
     log_warning(detector, status,
-                json_pack("{s:s+, s:i, s:O*}", "text", what, " and was killed", "pid", finding->pid,
-                          "stacks", stacks));
+                json_pack("{s:s+, s:i, s:O*, s:o*}", "text", what, " and was killed", "pid",
+                          finding->pid, "stacks", stacks, "end", finding_encode_end(finding)));
 }
 
 /* Returns the member's MPI process, which sends its heartbeats and whose exit is reported. */
@@ -352,7 +352,7 @@ static void tell_late(struct detector *detector, const struct run_status *status
     if (late.kind == BEATS_NOTHING)
         return;
     finding_describe_late(&late, detector->settings.hang_s, text, sizeof text);
-    warn(detector, status, text);
+    log_warning(detector, status, json_pack("{s:s, s:b}", "text", text, "late", true));
 }
 
 /* Answers `onward stacks'. The question stays if the answer cannot be written. */

@@ -37,6 +37,15 @@ void finding_describe(const struct beats_finding *finding, double hang_s, char *
                  member, finding->limit_s);
 }
 
+json_t *finding_encode_end(const struct beats_finding *finding)
+{
+    char how[MEMBER_BYTES];
+    snprintf(how, sizeof how, "%s for %g s (%s)",
+             finding->kind == BEATS_HANG ? "hung" : "stood still", finding->limit_s,
+             finding->kind == BEATS_HANG ? "--hang" : "--detect");
+    return json_pack("{s:i, s:s, s:s}", "rank", finding->rank, "host", finding->host, "how", how);
+}
+
 void finding_describe_late(const struct beats_finding *late, double hang_s, char *text,
                            size_t text_bytes)
 {

@@ -167,13 +167,13 @@ void stacks_add_sources(json_t *groups)
     }
 }
 
-void stacks_print(const json_t *groups, FILE *file)
+void stacks_print(const json_t *groups, const char *noun, FILE *file)
 {
     for (size_t i = 0; i < json_array_size(groups); i++) {
         const json_t *group = json_array_get(groups, i);
         const json_t *frames = json_object_get(group, "frames");
         size_t count = count_workers(group);
-        fprintf(file, "stack of worker%s", count == 1 ? "" : "s");
+        fprintf(file, "stack of %s%s", noun, count == 1 ? "" : "s");
         for (size_t k = 0; k < count && k < MOST_NAMED; k++) {
             const json_t *worker = json_array_get(json_object_get(group, "workers"), k);
             fprintf(file, "%s %lld (%s)", k > 0 ? "," : "", event_number(worker, "rank"),

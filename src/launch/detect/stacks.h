@@ -27,6 +27,7 @@ void stacks_take(struct stacks *stacks, uint32_t host, const json_t *message);
 /* Adds functions and source lines to the frames of C, as far as addr2line finds them in a second.
  */
 void stacks_add_sources(json_t *groups);
-void stacks_print(const json_t *groups, FILE *file);
+/* `noun` is "worker" or "rank". */
+void stacks_print(const json_t *groups, const char *noun, FILE *file);
 
 #endif

@@ -260,8 +260,9 @@ static void tell_found(struct job_step *step, const char *program)
 {
     const struct layout *layout = &step->record.layout;
     char text[VIEWER_LINE_BYTES];
-    snprintf(text, sizeof text, "onward: found the training %.200s, with %u rank%s on %u node%s",
-             program, layout->rank_count, layout->rank_count == 1 ? "" : "s", layout->node_count,
+    snprintf(text, sizeof text, "onward: found the %s %.200s, with %u rank%s on %u node%s",
+             *step->record.python ? "training" : "program", program, layout->rank_count,
+             layout->rank_count == 1 ? "" : "s", layout->node_count,
              layout->node_count == 1 ? "" : "s");
     task_say(step->task, "%.400s; its state and files are saved", text);
 }

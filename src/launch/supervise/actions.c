@@ -6,6 +6,7 @@
 
 #include "base/say.h"
 #include "host/programs/health_check.h"
+#include "launch/follow/failure.h"
 #include "launch/programs/first_versions.h"
 #include "launch/supervise/rehearsal.h"
 #include "launch/supervise/rollback.h"
@@ -41,25 +42,29 @@ static void notify_of_hosts(const struct supervision *s, const char *cause, cons
 
 static void tell_relaunch(struct supervision *s)
 {
-    char cause[CAUSE_BYTES];
+    char cause[CAUSE_BYTES], failure[FAILURE_BYTES];
     json_t *lost = json_array();
     /* Without fault tolerance all members die at once, and their last heartbeats may be old. */
     bool is_least =
         s->task.settings->allotment->command.restarts && !s->task.supervisor.next.is_planned;
     cause_describe_with_hosts(&s->cause, cause, sizeof cause, lost);
+    const char *told = s->task.settings->has_fixed_ranks ? failure : NULL;
+    if (told)
+        cause_tell_failure(&s->cause, failure, sizeof failure);
     bool is_own = script_news_note_restart(&s->cause.script, &s->task);
     s->task.result->restarts += !is_own;
     s->task.result->hosts_lost += (uint32_t)json_array_size(lost);
-    json_t *extra = json_pack("{s:s, s:i, s:O, s:o*, s:o*}", "cause", cause, "restarts",
-                              s->task.result->restarts, "hosts_lost", lost, "at_least",
-                              is_least ? json_true() : NULL, "own", is_own ? json_true() : NULL);
+    json_t *extra =
+        json_pack("{s:s, s:i, s:O, s:o*, s:o*, s:s*}", "cause", cause, "restarts",
+                  s->task.result->restarts, "hosts_lost", lost, "at_least",
+                  is_least ? json_true() : NULL, "own", is_own ? json_true() : NULL, "told", told);
     rundir_event(s->task.settings->rundir, "relaunch", s->task.watch.status.epoch,
                  s->task.starts.last_step, extra, NULL);
     notify_of_hosts(s, cause, lost);
     json_t *event =
-        json_pack("{s:s, s:I, s:I, s:b, s:b, s:s, s:I}", "event", "relaunch", "incarnation",
+        json_pack("{s:s, s:I, s:I, s:b, s:b, s:s, s:s*, s:I}", "event", "relaunch", "incarnation",
                   (json_int_t)s->task.incarnation, "step", (json_int_t)s->task.starts.last_step,
-                  "at_least", is_least, "own", is_own, "cause", cause, "hosts",
+                  "at_least", is_least, "own", is_own, "cause", cause, "told", told, "hosts",
                   (json_int_t)(s->task.places->is_alone ? 0 : count_planned(s)));
     monitor_show_event(&s->monitor, event);
     json_decref(event);
@@ -341,6 +346,7 @@ static void tell_waiting(struct supervision *s, uint32_t members)
         return;
     snprintf(status.state, sizeof status.state, "waiting");
     snprintf(status.text, sizeof status.text, "%.255s", text);
+    status.told[0] = '\0';
     status.exit_code = -1;
     rundir_write_status(s->task.settings->rundir, &status,
                         NULL); /* A full disk keeps the old status. */

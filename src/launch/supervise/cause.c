@@ -8,6 +8,8 @@
 
 #include "base/portable.h"
 #include "base/say.h"
+#include "launch/follow/failure.h"
+#include "launch/follow/rank_words.h"
 #include "store/rundir/run_file.h"
 
 void cause_begin(struct cause *cause)
@@ -16,6 +18,7 @@ void cause_begin(struct cause *cause)
     cause->is_bad_input = cause->had_lost_daemon = false;
     cause->has_named_hosts = true;
     cause->script.wish = WISH_NONE;
+    rank_ends_clear(&cause->ends);
 }
 
 void cause_note_lost_host(struct cause *cause, const struct place *place, bool was_silent)
@@ -118,6 +121,23 @@ void cause_describe_with_hosts(const struct cause *cause, char *text, size_t tex
     }
 }
 
+/* The ranks that lose their peer with a host fail too, so a lost host comes first. */
+bool cause_tell_failure(const struct cause *cause, char *text, size_t text_bytes)
+{
+    char whole[CAUSE_BYTES];
+    json_t *lost = json_array();
+    cause_describe_with_hosts(cause, whole, sizeof whole, lost);
+    bool is_named = json_array_size(lost) > 0;
+    if (is_named)
+        rank_ends_describe_hosts(cause->task, lost, whole, sizeof whole);
+    else if (!has_lost_host(cause) && !cause->yield->is_told && cause->script.wish == WISH_NONE)
+        is_named = rank_ends_describe(&cause->ends, whole, sizeof whole);
+    json_decref(lost);
+    rank_words(whole, text, text_bytes);
+    run_file_mend_text(text);
+    return is_named;
+}
+
 /* Processes that fail by themselves in the first start will fail again, unless a host may be the
  * cause. */
 static bool may_be_accident(const struct cause *cause, enum outcome outcome,
@@ -200,6 +220,23 @@ static void end_result(struct task *task, int exit_code, const char *state, cons
     snprintf(result->state, sizeof result->state, "%s", state);
     snprintf(result->text, sizeof result->text, "%.*s", (int)sizeof result->text - 1, text);
     run_file_mend_text(result->text);
+    result->told[0] = '\0';
+}
+
+/* Words the result again for a user with fixed ranks: the failure, and what follows from it. If no
+ * rank or host is at fault, only the logs can tell more. */
+static void tell_end(struct cause *cause, const char *consequence)
+{
+    char failure[FAILURE_BYTES];
+    struct task *task = cause->task;
+    if (!task->settings->has_fixed_ranks)
+        return;
+    struct words words = words_start(task->result->told, sizeof task->result->told);
+    bool is_named = cause_tell_failure(cause, failure, sizeof failure);
+    words_add(&words, "%s; %s", failure, consequence);
+    if (!is_named && !task->settings->job_step)
+        words_add(&words, "; see %s/logs", rundir_path(task->settings->rundir));
+    run_file_mend_text(task->result->told);
 }
 
 /* Records the end of a task whose controller did not record it. */
@@ -212,6 +249,7 @@ static void record_end(struct cause *cause)
         status = task->watch.status; /* No earlier start left a status. */
     snprintf(status.state, sizeof status.state, "%s", result->state);
     snprintf(status.text, sizeof status.text, "%.255s", result->text);
+    snprintf(status.told, sizeof status.told, "%.255s", result->told);
     status.exit_code = result->exit_code;
     status.incarnation = task->incarnation;
     if (!task->watch.seen && task->starts.best_step > status.step)
@@ -243,6 +281,7 @@ static void fail(struct cause *cause, const char *what, const char *why)
     snprintf(text, sizeof text, "%s: %s; see %s%s%s", what, why, cause->monitor->mpirun->log,
              *last ? ", which ends with: " : "", last);
     end_result(task, cause->is_bad_input ? EXIT_USAGE : 1, "failed", text);
+    tell_end(cause, why);
     task->result->program_status = task->settings->plain
                                        ? cause->monitor->plain->status
                                        : task->supervisor.run.aftermath.culprit.exit_status;
@@ -275,6 +314,9 @@ static void end_stuck(struct cause *cause)
         snprintf(why, sizeof why, "no step was completed after step %lld in %d incarnations%s%s",
                  (long long)budget->best_step, budget->stuck, *losses ? ", " : "", losses);
     fail(cause, cause->text, why);
+    snprintf(why, sizeof why, "no step was completed after step %lld in %d starts",
+             (long long)budget->best_step, budget->stuck);
+    tell_end(cause, why);
 }
 
 static void end_too_few(struct cause *cause)
@@ -290,6 +332,8 @@ static void end_too_few(struct cause *cause)
              "only %u worker%s fit on the hosts that answer, expected at least %u%s%s", members,
              members == 1 ? "" : "s", task->supervisor.policy.min_workers, *why ? "; " : "", why);
     end_result(task, EXIT_TOO_FEW, "failed", text);
+    if (task->supervisor.starts > 0)
+        tell_end(cause, "too few hosts are left for the ranks");
 }
 
 /* Refuses the first start, with all reasons in one line. */
@@ -348,6 +392,13 @@ static void end_stopped(struct cause *cause, enum task_ending ending)
     else
         words_add(&words, "%s; it is not started again, %s", cause->text, cause->disk_error.text);
     end_result(cause->task, EXIT_RESUMABLE, "stopped", text);
+    if (ending == ENDING_STOPPED_UNSAVED)
+        tell_end(cause, "stopped as asked, without a checkpoint of the newest step; it can be "
+                        "resumed");
+    if (ending == ENDING_NO_ROOM) {
+        snprintf(text, sizeof text, "it is not started again, %s", cause->disk_error.text);
+        tell_end(cause, text);
+    }
 }
 
 static void conclude(struct cause *cause, enum task_ending ending)
@@ -381,6 +432,7 @@ static void conclude(struct cause *cause, enum task_ending ending)
         break;
     case ENDING_POISON:
         fail(cause, cause->monitor->losses.poison, "it is not started again");
+        tell_end(cause, "the same step has failed in three starts, so it is not started again");
         break;
     case ENDING_HOPELESS:
         if (cause->script.wish == WISH_END)

@@ -5,6 +5,7 @@
 
 #include "launch/job_step/job_step.h"
 #include "launch/supervise/monitor.h"
+#include "launch/supervise/rank_ends.h"
 #include "launch/supervise/requests.h"
 #include "launch/supervise/script_news.h"
 
@@ -16,6 +17,7 @@ struct cause {
     const struct yield *yield;
     const struct job_step *job_step;
     struct script_news script;
+    struct rank_ends ends;
     struct error disk_error; /* why the newest claim could not be written */
     char lost_host[192];     /* the reason for OUTCOME_HOST_LOST */
     char text[512];          /* the description of the outcome, once cause_weigh has run */
@@ -36,6 +38,10 @@ struct aftermath cause_weigh(struct cause *cause);
  * names of those hosts are appended to `lost`, unless that is NULL. */
 void cause_describe_with_hosts(const struct cause *cause, char *text, size_t text_bytes,
                                json_t *lost);
+
+/* Writes the failure in the words of a user with fixed ranks. Returns whether the text names the
+ * ranks or hosts that have failed. */
+bool cause_tell_failure(const struct cause *cause, char *text, size_t text_bytes);
 
 /* Tells of a start that only saves. The result gets its words now, because that start replaces what
  * the launcher knows of the cause. */

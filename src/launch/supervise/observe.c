@@ -141,6 +141,8 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
         value = request_queue_fetch(&task->requests);
     else if (!strcmp(kind, "script") && (is_current || is_of_step))
         value = script_news_take(&s->cause.script, task, message);
+    else if (!strcmp(kind, "rank_end") && is_running)
+        rank_ends_take_call(&s->cause.ends, task, message);
     else if (!strcmp(kind, "confirm"))
         value = json_boolean(is_running);
     else if (!strcmp(kind, "evidence"))
@@ -297,10 +299,8 @@ static void take_event(void *context, const json_t *logged)
     requests_event(&s->requests, event);
     health_see_event(&s->health, event);
     detector_event(&s->monitor.detector, event);
-    /* At step 0 the members of a job step may not be those of its ranks yet. */
-    if (!s->job_step.settings || strcmp(what, "epoch") != 0 ||
-        event_number(event, "resume_step") > 0)
-        monitor_show_event(&s->monitor, event);
+    rank_ends_take_event(&s->cause.ends, &s->task, event);
+    monitor_show_event(&s->monitor, event);
     json_decref(event);
 }
 

@@ -173,6 +173,7 @@ static void close_parts(struct supervision *s)
     board_close(&s->task.board);
     health_close(&s->health);
     script_news_close(&s->cause.script);
+    rank_ends_clear(&s->cause.ends);
     signals_close(&s->signals);
     monitor_close(&s->monitor);
     plain_close(&s->plain);

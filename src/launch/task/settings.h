@@ -40,6 +40,7 @@ struct supervise_settings {
     bool respawns;           /* Lost members are replaced. */
     bool has_commands;       /* A restart loses running commands, so refills need a request. */
     bool waits_for_members;  /* The task does no work while members are missing. */
+    bool has_fixed_ranks;    /* The user knows ranks, and neither workers nor members. */
     struct {
         bool give_back;          /* hosts that are drained go back to Slurm */
         struct node_range nodes; /* of --grow */
@@ -64,6 +65,7 @@ struct supervise_result {
     int program_status;       /* the status with which the program itself failed, or 0 */
     char state[16];           /* "complete", "stopped" or "failed" */
     char text[512];           /* the reason, if the task is not complete */
+    char told[512];           /* the same for the user of fixed ranks, or "" if `text` will do */
     struct run_status status; /* the task's last status */
     int64_t incarnation;      /* the last incarnation */
     int signal;               /* the signal that asked for a stop, or 0 */

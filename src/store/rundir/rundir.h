@@ -118,6 +118,8 @@ bool rundir_is_at(const char *path);
 
 const char *rundir_path(const struct rundir *rundir); /* absolute path of DIR/TASK */
 int rundir_read_task(const struct rundir *rundir, struct task_record *record, struct error *error);
+/* Returns whether the record is that of a script, or of a program with onward_world.h. */
+bool rundir_has_fixed_ranks(const struct rundir *rundir);
 /* Adds record->options, which rundir_read_task leaves empty. A task need not have any. */
 int rundir_read_options(const struct rundir *rundir, struct task_record *record,
                         struct error *error);
@@ -267,6 +269,7 @@ struct run_status {
     int64_t pid;                  /* the controller's process */
     int64_t exit_code;            /* the launcher's exit status; -1 while the task runs */
     char text[256];               /* why the task ended */
+    char told[256];               /* the same in the words of a user with fixed ranks, or "" */
     uint32_t metric_count;
     struct run_metric metrics[RUNDIR_METRICS];
 };

@@ -49,6 +49,7 @@ static const struct field {
     {"exit_code", INT64, AT(exit_code)},
     {"text", TEXT, AT(text)},
 };
+static const struct field told_field = {"told", TEXT, AT(told)}; /* left out if it is empty */
 enum { FIELD_COUNT = sizeof fields / sizeof *fields };
 
 /* JSON has no infinity or NaN: such a number becomes null. */
@@ -122,6 +123,8 @@ json_t *rundir_encode_status(const struct run_status *status)
     failed |= json_object_set_new(root, "in_flight", flights);
     failed |= json_object_set_new(root, "steps_at_risk", encode_risk(&status->at_risk));
     failed |= json_object_set_new(root, "slow", encode_slow(&status->slow));
+    if (*status->told)
+        failed |= json_object_set_new(root, told_field.key, encode_field(&told_field, status));
     if (!failed)
         return root;
     json_decref(root);
@@ -134,6 +137,7 @@ int rundir_write_status(struct rundir *rundir, const struct run_status *status, 
     struct fence fence = rundir_fence(rundir);
     time_text(now.time, sizeof now.time);
     run_file_mend_text(now.text);
+    run_file_mend_text(now.told);
     int code =
         rundir_write_unsynced(rundir, "status.json", rundir_encode_status(&now), &fence, error);
     return code == ONWARD_OK ? rundir_write_kept(rundir, error) : code;
@@ -216,6 +220,7 @@ static int decode_status(json_t *root, struct run_status *status, json_error_t *
             return -1;
     if (isnan(found.detect_s))
         found.detect_s = 0;
+    decode_field(root, &told_field, &found, problem);
     decode_metrics(json_object_get(root, "metrics"), &found);
     decode_flight(json_object_get(root, "in_flight"), "partner", &found.in_flight.partner);
     decode_flight(json_object_get(root, "in_flight"), "shared", &found.in_flight.shared);

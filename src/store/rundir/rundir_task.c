@@ -224,6 +224,15 @@ const char *task_record_option(const struct task_record *record, const char *nam
     return NULL;
 }
 
+bool rundir_has_fixed_ranks(const struct rundir *rundir)
+{
+    struct task_record record = {.task = NULL};
+    bool is_world = rundir_read_task(rundir, &record, NULL) == ONWARD_OK && record.recovery &&
+                    !strcmp(record.recovery, "world");
+    task_record_clear(&record);
+    return is_world;
+}
+
 bool task_record_has_ranks(const struct task_record *record)
 {
     return !strcmp(record->program, "gang") || !strcmp(record->program, "torchrun");

@@ -10,6 +10,8 @@ command -v mpirun >/dev/null || { echo "no mpirun here"; exit 77; }
 grep -q '^# any Open MPI:' "$0" || mpirun --version | grep -q 'Open MPI) [5-9]' || { echo "Open MPI 5 or later is needed"; exit 77; }
 # shellcheck source=tests/mpi/lib/json.sh
 . "$srcdir/tests/mpi/lib/json.sh"
+# shellcheck source=tests/mpi/lib/rank_words.sh
+. "$srcdir/tests/mpi/lib/rank_words.sh"
 work=$(mktemp -d "${TMPDIR:-/tmp}/onward-$name.XXXXXX")
 ONWARD_LOCAL_DIR=$(mktemp -d /dev/shm/onward-test.XXXXXX)
 unmount() { :; } # a scenario that mounts something has one of its own
@@ -19,7 +21,7 @@ end_scenario() {
     pkill -KILL -f "$work" 2>/dev/null || true
     unmount
     rm -rf "$ONWARD_LOCAL_DIR"
-    found_nothing && queries_were_valid || status=1
+    found_nothing && queries_were_valid && spoke_of_ranks || status=1
     [ $status != 0 ] || rm -rf "$work"
     exit $status
 }

@@ -52,7 +52,7 @@ static const struct {
 START_TEST(writes_a_status)
 {
     char text[PROGRESS_LINE_BYTES];
-    progress_status(&statuses[_i].status, text, sizeof text);
+    progress_status(&statuses[_i].status, "worker", text, sizeof text);
     ck_assert_str_eq(text, statuses[_i].text);
 }
 END_TEST
@@ -60,7 +60,7 @@ END_TEST
 START_TEST(cuts_a_long_status)
 {
     char text[16];
-    progress_status(&statuses[0].status, text, sizeof text);
+    progress_status(&statuses[0].status, "worker", text, sizeof text);
     ck_assert_str_eq(text, "step 300/600  l");
 }
 END_TEST
@@ -180,12 +180,12 @@ static const struct {
     struct progress_end end;
     const char *text;
 } ends[] = {
-    {{"t", "complete", "", 600, 600, "step", 41, 1, 0, "/runs/t/result.h5", 0},
+    {{"t", "complete", "", 600, 600, "step", 41, 1, 0, "/runs/t/result.h5", 0, false},
      "task t complete after 600 steps, 41 s, 1 member lost: /runs/t/result.h5"},
-    {{"t", "stopped", "as asked", 74, 600, "step", 7.2, 0, 2, "/runs/t", 1},
+    {{"t", "stopped", "as asked", 74, 600, "step", 7.2, 0, 2, "/runs/t", 1, false},
      "task t stopped after 74 of 600 steps, 7.2 s, 0 members lost, 1 host lost, 2 restarts: as "
      "asked"},
-    {{"f", "complete", "", 1, 1, "command", 0.5, 0, 0, "/runs/f", 0},
+    {{"f", "complete", "", 1, 1, "command", 0.5, 0, 0, "/runs/f", 0, false},
      "task f complete after 1 command, 0.50 s, 0 members lost: /runs/f"},
 };
 

@@ -1,0 +1,162 @@
+/* failure.c - see failure.h. */
+#include "launch/follow/failure.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "base/match.h"
+#include "base/words.h"
+#include "launch/follow/event.h"
+
+enum { MOST_NAMED = 4, RANGE_BYTES = 48 };
+
+static const char unexplained[] = "was killed or crashed";
+
+static bool is_crash(const char *ended)
+{
+    static const char *const signals[] = {"SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", NULL};
+    return begins_with_any(ended, signals);
+}
+
+void failure_how(const char *ended, const char *error, char *text, size_t text_bytes)
+{
+    static const char raises[] = "the script raises ", status[] = "exit status ";
+    if (begins_with(error, raises) && !begins_with(error + strlen(raises), "SystemExit"))
+        snprintf(text, text_bytes, "raised %s", error + strlen(raises));
+    else if (*error && !begins_with(error, raises))
+        snprintf(text, text_bytes, "failed (%s)", error);
+    else if (begins_with(ended, status))
+        snprintf(text, text_bytes, "exited with status %s", ended + strlen(status));
+    else if (*ended)
+        snprintf(text, text_bytes, "%s (%s)", is_crash(ended) ? "crashed" : "was killed", ended);
+    else
+        snprintf(text, text_bytes, "%s", unexplained);
+}
+
+void failure_add_end(json_t *ends, int64_t rank, const char *host, const char *how)
+{
+    for (size_t i = 0; i < json_array_size(ends); i++)
+        if (event_number(json_array_get(ends, i), "rank") == rank)
+            return;
+    json_array_append_new(
+        ends, json_pack("{s:I, s:s, s:s}", "rank", (json_int_t)rank, "host", host, "how", how));
+}
+
+/* Writes "a", "a and b", or "a, b, c, d and others". */
+static void add_list(struct words *words, const json_t *names)
+{
+    size_t count = json_array_size(names);
+    for (size_t i = 0; i < count && i <= MOST_NAMED; i++) {
+        bool is_last = i + 1 == count || i == MOST_NAMED;
+        words_add(words, "%s%.64s",
+                  i == 0    ? ""
+                  : is_last ? " and "
+                            : ", ",
+                  is_last && i + 1 < count ? "others"
+                                           : json_string_value(json_array_get(names, i)));
+    }
+}
+
+static json_int_t number_at(const json_t *numbers, size_t index)
+{
+    return json_integer_value(json_array_get(numbers, index));
+}
+
+static void insert_rank(json_t *ranks, json_int_t rank)
+{
+    size_t at = json_array_size(ranks);
+    while (at > 0 && number_at(ranks, at - 1) > rank)
+        at--;
+    json_array_insert_new(ranks, at, json_integer(rank));
+}
+
+/* Writes "rank 1", or "ranks 1, 4-7 and 9". The array is sorted. */
+static void add_ranks(struct words *words, const json_t *ranks)
+{
+    char range[RANGE_BYTES];
+    json_t *names = json_array();
+    for (size_t first = 0, count; first < json_array_size(ranks); first += count) {
+        json_int_t rank = number_at(ranks, first);
+        for (count = 1; number_at(ranks, first + count) == rank + (json_int_t)count;)
+            count++;
+        count = count > 2 ? count : 1;
+        snprintf(range, sizeof range, "%lld-%lld", rank, rank + (json_int_t)count - 1);
+        json_array_append_new(names,
+                              json_stringn(range, count > 1 ? strlen(range) : strcspn(range, "-")));
+    }
+    words_add(words, "rank%s ", json_array_size(ranks) == 1 ? "" : "s");
+    add_list(words, names);
+    json_decref(names);
+}
+
+static void note_host(json_t *hosts, const json_t *record)
+{
+    json_t *name = json_object_get(record, "host");
+    for (size_t i = 0; i < json_array_size(hosts); i++)
+        if (json_equal(json_array_get(hosts, i), name))
+            return;
+    json_array_append(hosts, name);
+}
+
+static void add_hosts(struct words *words, const json_t *hosts)
+{
+    words_add(words, "host%s ", json_array_size(hosts) == 1 ? "" : "s");
+    add_list(words, hosts);
+}
+
+/* A site's launcher kills all ranks when one dies, so an unexplained end names the first of them.
+ */
+void failure_of_ranks(const json_t *ends, char *text, size_t text_bytes)
+{
+    struct words words = words_start(text, text_bytes);
+    const char *how = event_text(json_array_get(ends, 0), "how");
+    long long first = event_number(json_array_get(ends, 0), "rank");
+    json_t *ranks = json_array(), *hosts = json_array();
+    for (size_t i = 0; i < json_array_size(ends); i++) {
+        const json_t *end = json_array_get(ends, i);
+        if (i > 0 &&
+            (first < 0 || event_number(end, "rank") < 0 || strcmp(event_text(end, "how"), how)))
+            continue;
+        insert_rank(ranks, event_number(end, "rank"));
+        note_host(hosts, end);
+    }
+    bool are_several = json_array_size(ranks) > 1, was = begins_with(how, "was ");
+    if (first < 0)
+        words_add(&words, "a process of onward");
+    else
+        add_ranks(&words, ranks);
+    words_add(&words, " on ");
+    add_hosts(&words, hosts);
+    words_add(&words, " %s%s",
+              !was          ? ""
+              : are_several ? "were "
+                            : "was ",
+              how + (was ? strlen("was ") : 0));
+    if (are_several && !strcmp(how, unexplained))
+        words_add(&words, ", rank %lld first", first);
+    json_decref(ranks);
+    json_decref(hosts);
+}
+
+void failure_of_hosts(const json_t *hosts, char *text, size_t text_bytes)
+{
+    struct words words = words_start(text, text_bytes);
+    json_t *ranks = json_array(), *names = json_array();
+    const char *reason = event_text(json_array_get(hosts, 0), "reason");
+    for (size_t i = 0; i < json_array_size(hosts); i++) {
+        const json_t *own = json_object_get(json_array_get(hosts, i), "ranks");
+        note_host(names, json_array_get(hosts, i));
+        for (size_t k = 0; k < json_array_size(own); k++)
+            insert_rank(ranks, number_at(own, k));
+    }
+    add_hosts(&words, names);
+    words_add(&words, " %s lost", json_array_size(names) == 1 ? "was" : "were");
+    if (json_array_size(ranks) > 0) {
+        words_add(&words, " with ");
+        add_ranks(&words, ranks);
+    }
+    if (*reason)
+        words_add(&words, " (%s)", reason);
+    json_decref(ranks);
+    json_decref(names);
+}
