@@ -4,17 +4,19 @@ libonward_block_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(s
 libonward_block_la_LIBADD = libfiles.la libbase.la $(JANSSON_LIBS)
 libonward_block_la_LDFLAGS = $(libonward_world_la_LDFLAGS)
 libonward_block_la_SOURCES = \
-	src/block/block.c \
 	src/block/member_link.c \
 	src/block/member_link.h \
-	src/block/own_launch.c \
 	src/block/part.c \
 	src/block/part.h \
+	src/block/step_member.c \
 	src/host/programs/wire.c \
 	src/mpi/any_mpi.c \
 	src/mpi/any_mpi.h \
 	src/world/device_memory.c \
+	src/world/drilled.c \
+	src/world/hand_over.c \
 	src/world/items.c \
 	src/world/libraries.c \
 	src/world/outputs.c \
+	src/world/phases.c \
 	src/world/units.c

@@ -17,8 +17,6 @@
 #include "base/clock.h"
 #include "base/keeper_call.h"
 
-/* A member may be held up by a slow disk, or by a rank that needs this one first. */
-static const double answer_s = 10;
 /* The launcher bounds the roll call, and ends the step if a member does not come. */
 static const double member_s = 3600, kill_s = 60, look_s = 0.01;
 
@@ -54,12 +52,13 @@ static bool receive(struct member_link *link, double end_s)
     return false;
 }
 
-static bool await_answer(struct member_link *link, int64_t step, double limit_s)
+/* The answer comes when the slowest rank has ended the step. --hang bounds that time, and a member
+ * that goes away ends the wait. */
+static enum script_message await_answer(struct member_link *link, int64_t step)
 {
-    for (double end_s = clock_now_s() + limit_s; receive(link, end_s);)
-        if (link->message.head.a == step)
-            return true;
-    return false;
+    while (!receive(link, clock_now_s() + member_s) || link->message.head.a != step)
+        continue;
+    return link->message.head.kind;
 }
 
 void member_link_send(struct member_link *link, struct wire_head head, const void *bytes,
@@ -85,7 +84,6 @@ static json_t *read_plan(struct member_link *link, struct error *error)
     json_t *plan = json_load_file(path, 0, NULL);
     link->start = json_integer_value(json_object_get(plan, "number"));
     link->is_resumed = json_is_true(json_object_get(plan, "is_resumed"));
-    link->is_drilled = json_is_string(json_object_get(plan, "drill"));
     snprintf(link->run_directory, sizeof link->run_directory, "%s", folder);
     for (int level = 0; level < 2 && strrchr(link->run_directory, '/'); level++)
         *strrchr(link->run_directory, '/') = '\0';
@@ -132,6 +130,18 @@ static json_t *call_launcher(const json_t *plan, const char *report)
     return answer;
 }
 
+static int share_counter(struct member_link *link, struct error *error)
+{
+    int fd = memfd_create("step counter", MFD_CLOEXEC);
+    if (fd < 0 || ftruncate(fd, sizeof *link->counter) != 0 ||
+        !(link->counter = step_counter_map(fd)))
+        error_set_errno(error, ONWARD_ERR_MEMORY, errno, "the counter of steps");
+    else if (!wire_send(link->socket, (struct wire_head){.kind = SCRIPT_COUNTER}, NULL, 0, &fd, 1))
+        member_link_await_end();
+    wire_close(&fd);
+    return link->counter ? ONWARD_OK : error->code;
+}
+
 static int connect_member(struct member_link *link, const char *members, int rank,
                           struct error *error)
 {
@@ -143,7 +153,7 @@ static int connect_member(struct member_link *link, const char *members, int ran
     if (link->socket < 0 || !receive(link, end_s))
         member_link_await_end();
     if (link->message.head.kind == SCRIPT_WELCOME && link->message.head.code == SCRIPT_VERSION)
-        return ONWARD_OK;
+        return share_counter(link, error);
     wire_close(&link->socket);
     return error_set(error, ONWARD_ERR_INPUT,
                      "the program's libonward-block is of another release than the launcher");
@@ -172,39 +182,29 @@ int member_link_open(struct member_link *link, int rank, int ranks, struct error
 
 /* ---- the steps ---- */
 
-static void await_backlog(struct member_link *link)
+bool member_link_may_pass(const struct member_link *link, int64_t step)
 {
-    if (link->unanswered_step > 0 && await_answer(link, link->unanswered_step, answer_s))
-        link->unanswered_step = 0;
+    return step < atomic_load_explicit(&link->counter->limit, memory_order_relaxed);
 }
 
-/* A member that lags behind is waited for once it answers again. Otherwise quick steps would stay
- * ahead of it for ever, and none of them could be saved. */
-bool member_link_end_step(struct member_link *link, int64_t step, int place)
+void member_link_pass_step(struct member_link *link, int64_t step)
 {
-    if (link->unanswered_step > 0 && await_socket(link, POLLIN, 0))
-        await_backlog(link);
-    bool lags = link->is_writing || link->unanswered_step > 0;
-    member_link_send(link,
-                     (struct wire_head){.kind = SCRIPT_STEP, .code = !lags, .a = step, .b = place},
-                     NULL, 0);
-    bool is_answered = !lags && await_answer(link, step, answer_s);
-    link->unanswered_step = is_answered ? 0 : step;
-    link->is_writing = is_answered && link->message.head.code;
-    if (!is_answered && !lags) /* The late answer may ask for a snapshot. */
-        member_link_send(link, (struct wire_head){.kind = SCRIPT_SAVED, .a = step}, NULL, 0);
-    return is_answered && link->message.head.kind == SCRIPT_SAVE;
+    atomic_store_explicit(&link->counter->passed, step, memory_order_relaxed);
+}
+
+bool member_link_ask(struct member_link *link, int64_t step)
+{
+    member_link_send(link, (struct wire_head){.kind = SCRIPT_STEP, .code = 1, .a = step}, NULL, 0);
+    return await_answer(link, step) == SCRIPT_SAVE;
 }
 
 bool member_link_hold(struct member_link *link, int64_t step)
 {
-    return await_answer(link, step, member_s) && link->message.head.kind == SCRIPT_WITNESS;
+    return await_answer(link, step) == SCRIPT_WITNESS;
 }
 
-/* A socket that closes with unread answers would lose the last steps. */
 void member_link_close(struct member_link *link)
 {
-    await_backlog(link);
     member_link_send(link, (struct wire_head){.kind = SCRIPT_ENDS}, NULL, 0);
     wire_close(&link->socket);
 }

@@ -8,6 +8,7 @@
 #include <limits.h>
 
 #include "apps/torchrun/protocol.h"
+#include "apps/torchrun/step_counter.h"
 #include "base/error.h"
 #include "host/programs/wire.h"
 
@@ -15,10 +16,9 @@ struct member_link {
     int socket; /* -1: the launcher saves nothing of this program */
     char run_directory[PATH_MAX];
     int64_t start; /* the number of the job step */
-    bool is_resumed, is_drilled;
-    bool is_writing;             /* The member is busy with a copy that outlasts a step. */
-    int64_t unanswered_step;     /* 0: none */
-    struct wire_message message; /* the newest one; the caller may take its descriptors */
+    bool is_resumed;
+    struct step_counter *counter; /* NULL without a member */
+    struct wire_message message;  /* the newest one; the caller may take its descriptors */
 };
 
 /* Reports to the launcher as a rank, and waits for SCRIPT_WELCOME unless it declines. */
@@ -28,9 +28,12 @@ void member_link_send(struct member_link *link, struct wire_head head, const voi
                       size_t size);
 void member_link_say(struct member_link *link, struct wire_head head, const char *text);
 
-/* Returns whether the member asks for a snapshot of the step, by SCRIPT_SAVE. */
-bool member_link_end_step(struct member_link *link, int64_t step, int place);
-/* Call this after the snapshot for a stop. Returns whether the task really stops. */
+/* A step that the rank may pass needs no message. */
+bool member_link_may_pass(const struct member_link *link, int64_t step);
+void member_link_pass_step(struct member_link *link, int64_t step);
+/* Ends any other step. Returns whether the member asks for a snapshot, by SCRIPT_SAVE. */
+bool member_link_ask(struct member_link *link, int64_t step);
+/* Call this after a snapshot. Returns whether the task stops. */
 bool member_link_hold(struct member_link *link, int64_t step);
 /* Says that the rank exits with status 0. */
 void member_link_close(struct member_link *link);

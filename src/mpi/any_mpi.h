@@ -12,22 +12,25 @@
 void block_after_init(void);
 void block_before_finalize(void);
 void block_before_abort(int status);
-void block_uses_shared_pointer(void);
 
 /* Finds the place in MPI_COMM_WORLD. Returns false for an unknown MPI; no other call works then. */
 bool any_mpi_open(int *rank, int *ranks);
 /* Waits for all ranks, and returns whether they have the same number. */
 bool any_mpi_agree(long long number);
+/* Ends MPI without calling the block. */
+void any_mpi_finalize(void);
 
 enum { ANY_MPI_FILES = 16 };
 
-/* The individual pointers of the open MPI files, in the order of their opening, which is the same
- * in each start. -1 stands for no file. The struct is stored. */
+/* The individual and the shared pointers of the open MPI files, in the order of their opening,
+ * which is the same in each start. -1 stands for no file, or a shared pointer that the rank has not
+ * used. The struct is stored. */
 struct any_mpi_pointers {
-    int64_t offsets[ANY_MPI_FILES];
+    int64_t own[ANY_MPI_FILES], shared[ANY_MPI_FILES];
 };
 
-/* Both return whether they have succeeded for all open files. */
+/* Both return whether they have succeeded for all open files. The second is collective over them.
+ */
 bool any_mpi_get_pointers(struct any_mpi_pointers *pointers);
 bool any_mpi_set_pointers(const struct any_mpi_pointers *pointers);
 

@@ -3,13 +3,17 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #include "base/clock.h"
 #include "base/digests.h"
-#include "store/io/hash.h"
 
 enum { MOST_MAPPINGS = 4096 };
 
@@ -18,50 +22,62 @@ struct mapping {
 };
 
 static FILE *digests, *pointers;
+static struct {
+    const char *run;
+    long long start;
+    int rank;
+    int64_t saved_step; /* A block may have to run twice for one snapshot. */
+} drilled = {.saved_step = -1};
 
-static int open_log(struct onward *ow, const char *kind, FILE **file)
+static int open_log(const char *kind, FILE **file, struct error *error)
 {
-    char path[sizeof ow->run.path + 64];
-    snprintf(path, sizeof path, DRILL_PATH_FORMAT, ow->run.path, kind,
-             (long long)ow->run.incarnation, ow->role.rank);
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, DRILL_PATH_FORMAT, drilled.run, kind, drilled.start, drilled.rank);
     *file = fopen(path, "we");
-    return *file ? ONWARD_OK : error_set_errno(&ow->error, ONWARD_ERR_IO, errno, "%.500s", path);
+    return *file ? ONWARD_OK : error_set_errno(error, ONWARD_ERR_IO, errno, "%.500s", path);
 }
 
-int drilled_open(struct onward *ow)
+int drilled_open(const char *run, int rank, struct error *error)
 {
+    char path[PATH_MAX];
     if (!getenv(DIGESTS_VARIABLE))
         return ONWARD_OK;
-    int code = open_log(ow, "digests", &digests);
-    return code == ONWARD_OK ? open_log(ow, "pointers", &pointers) : code;
+    drilled.run = run;
+    drilled.rank = rank;
+    do
+        snprintf(path, sizeof path, DRILL_PATH_FORMAT, run, "digests", ++drilled.start, rank);
+    while (access(path, F_OK) == 0);
+    int code = open_log("digests", &digests, error);
+    return code == ONWARD_OK ? open_log("pointers", &pointers, error) : code;
 }
 
-int drilled_end_save(struct onward *ow)
+int drilled_end_save(int64_t step, struct error *error)
 {
+    drilled.saved_step = step;
     if (digests && (fflush(digests) != 0 || ferror(digests) || fflush(pointers) != 0))
-        return error_set_errno(&ow->error, ONWARD_ERR_IO, errno, "the checksums in %.500s/logs",
-                               ow->run.path);
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "the checksums in %.500s/logs",
+                               drilled.run);
     return ONWARD_OK;
 }
 
-int drilled_finalize(struct onward *ow)
+int drilled_finalize(struct error *error)
 {
     FILE *mark = NULL;
-    int code = digests ? open_log(ow, "finalized", &mark) : ONWARD_OK;
+    int code = digests ? open_log("finalized", &mark, error) : ONWARD_OK;
     if (mark)
         fclose(mark);
     return code;
 }
 
-bool drilled_skips_block(const struct onward *ow)
+bool drilled_skips_block(int64_t step)
 {
-    long long step, pause_ns;
+    long long only_step, pause_ns;
     const char *text = digests ? getenv(DIGESTS_VARIABLE) : NULL;
-    if (!text || sscanf(text, DIGESTS_ONE_STEP_FORMAT, &step, &pause_ns) != 2)
+    if (!text || sscanf(text, DIGESTS_ONE_STEP_FORMAT, &only_step, &pause_ns) != 2)
         return false;
     if (pause_ns > 0)
         sleep_ns(pause_ns);
-    return ow->complete_step != step;
+    return step != only_step;
 }
 
 /* Low addresses are left out: ordinary counts look like them. */
@@ -102,10 +118,9 @@ static void find_pointer(const char *name, const char *data, uint64_t size, int6
     }
 }
 
-void drilled_note_item(const struct onward *ow, const char *name, const void *data, uint64_t size)
+void drilled_note_item(int64_t step, const char *name, const void *data, uint64_t size)
 {
-    int64_t step = ow->complete_step;
-    if (!digests)
+    if (!digests || step == drilled.saved_step)
         return;
     fprintf(digests, "%" PRId64 " %016" PRIx64 " %.*s\n", step, (uint64_t)XXH3_64bits(data, size),
             (int)strcspn(name, "\n"), name);

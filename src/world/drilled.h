@@ -1,16 +1,19 @@
-/* drilled.h - the program's part in `onward drill --restore` (base/digests.h). */
+/* drilled.h - the program's part in its drill (base/digests.h). */
 #ifndef WORLD_DRILLED_H
 #define WORLD_DRILLED_H
 
-#include "runtime/member/handle.h"
+#include <stdbool.h>
+#include <stdint.h>
 
-/* These return an enum onward_error, with the text in ow->error. */
-int drilled_open(struct onward *ow);
-int drilled_end_save(struct onward *ow);
-int drilled_finalize(struct onward *ow);
+#include "base/error.h"
+
+/* `run` has to stay valid. Outside of a drill no function does anything. */
+int drilled_open(const char *run, int rank, struct error *error);
+int drilled_end_save(int64_t step, struct error *error);
+int drilled_finalize(struct error *error);
 
 /* Returns whether the drill wants this save to leave the block out. Makes the drill's pause. */
-bool drilled_skips_block(const struct onward *ow);
-void drilled_note_item(const struct onward *ow, const char *name, const void *data, uint64_t size);
+bool drilled_skips_block(int64_t step);
+void drilled_note_item(int64_t step, const char *name, const void *data, uint64_t size);
 
 #endif

@@ -13,12 +13,16 @@ libonward_world_la_SOURCES = \
 	src/world/device_memory.h \
 	src/world/drilled.c \
 	src/world/drilled.h \
+	src/world/hand_over.c \
+	src/world/hand_over.h \
 	src/world/items.c \
 	src/world/items.h \
 	src/world/libraries.c \
 	src/world/libraries.h \
 	src/world/outputs.c \
 	src/world/outputs.h \
+	src/world/own_member.c \
+	src/world/phases.c \
+	src/world/phases.h \
 	src/world/units.c \
-	src/world/units.h \
-	src/world/world.c
+	src/world/units.h

@@ -21,5 +21,6 @@ onward_torchrun_SOURCES = \
 	src/apps/torchrun/snapshot.h \
 	src/apps/torchrun/snapshot_files.c \
 	src/apps/torchrun/snapshot_files.h \
+	src/apps/torchrun/step_counter.h \
 	src/apps/torchrun/step_rank.c \
 	src/apps/torchrun/step_rank.h

@@ -8,7 +8,9 @@
  *     computes witness steps     writes the checkpoint of a stop
  *     exits with status 0        goes on meeting, until all scripts have
  *
- * The script waits for no other rank here, so onward adds no barrier to its steps. */
+ * The script waits for no other rank here, so onward adds no barrier to its steps. A rank with the
+ * block passes most steps without asking (step_counter.h). The members then trail the slowest rank,
+ * and meet only at the steps at which they happen to look. */
 #include "apps/torchrun/member.h"
 
 #include <jansson.h>
@@ -63,6 +65,9 @@ struct member {
     bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
     bool is_stopped;  /* before the task's first step */
     bool is_apart;    /* The ranks have been at different places after the same step. */
+    bool trails;      /* All ranks have a counter. */
+    int64_t asked_step; /* Such a rank waits at this step, which the members have not reached; 0:
+                           none. */
     struct wire_message message;
 };
 
@@ -80,6 +85,7 @@ enum {
     MEET_IS_SHARD,    /* A snapshot lies in the run directory. */
     MEET_LACKS_ROOM,
     MEET_WANTS_PLAN,
+    MEET_LACKS_COUNTER,
     MEET_COUNT
 };
 
@@ -176,8 +182,9 @@ static void look_at_end(struct member *member)
     if (result->signal == 0 || !member->process->is_of_step) /* Only a parent learns the signal. */
         notice_name_end(result->exit_status, result->signal, ended, sizeof ended);
     news_tell_end(member->ow, ended, result->signal == 0 ? member->error : "");
-    if (result->signal == 0 && member->ow->complete_step == 0 &&
-        member->process->settings->max_restarts == 0)
+    if (result->signal == 0 &&
+        (member->stage == SCRIPT_ON_PURPOSE ||
+         (member->ow->complete_step == 0 && member->process->settings->max_restarts == 0)))
         abort_task(member, result->exit_status);
     if (result->signal == 0 && member->error[0])
         take_error(member);
@@ -221,10 +228,46 @@ static void welcome(struct member *member)
     atomic_store(&ow->marks.now.program, member->process->pid);
 }
 
+/* A new copy would displace the one that a second attempt needs, so it waits until the restore is
+ * verified. A large copy is left to a checkpoint that follows soon, because that one could find no
+ * file otherwise. */
+static bool may_copy(const struct member *member)
+{
+    struct copies_outlook outlook = copies_outlook(member->ow);
+    int64_t steps_left = worker_checkpoint_step(member->ow) - member->ow->complete_step;
+    bool gives_way = member->room.is_large && steps_left > 0 && steps_left <= outlook.interval / 2;
+    return member->is_verified && !member->ow->state->copies.is_off &&
+           (outlook.is_each_step || (member->has_room && !gives_way));
+}
+
+/* The rank has to ask at the next step that may be saved. While a copy is written, the step of the
+ * next one is known only if the interval is fixed. A rehearsed fault needs each step. */
+static void set_limit(const struct member *member)
+{
+    const struct onward *ow = member->ow;
+    if (!member->process->counter || !member->has_stepped || ow->faults)
+        return;
+    int64_t fixed = copies_outlook(ow).is_each_step ? 1 : ow->options.local_steps;
+    int64_t ordered = worker_checkpoint_step(ow), limit = ow->state->copies.next_step;
+    if (member->file && limit <= ow->complete_step)
+        limit = fixed > 0 ? (ow->complete_step / fixed + 1) * fixed : INT64_MAX;
+    if (!may_copy(member))
+        limit = INT64_MAX;
+    atomic_store(&member->process->counter->limit,
+                 ordered > ow->complete_step && ordered < limit ? ordered : limit);
+}
+
+/* Returns the newest step that the rank has passed without asking, or 0. */
+static int64_t passed_step(const struct member *member)
+{
+    return member->process->counter ? atomic_load(&member->process->counter->passed) : 0;
+}
+
 /* Returns false once the task has ended. */
 static bool poll_task(struct member *member)
 {
     worker_poll(member->ow);
+    set_limit(member);
     if (member->ow->end.is_known || transport_loss_seen(member->ow->transport))
         member->is_over = true;
     return !member->is_over;
@@ -317,7 +360,8 @@ static bool take_message(struct member *member)
     }
 }
 
-/* Returns false if the script or the task has ended in place of that message. */
+/* Returns false if the script or the task has ended in place of that message, or if the rank has
+ * passed a further step without asking. */
 static bool await_message(struct member *member, enum script_message kind)
 {
     struct rank_process *process = member->process;
@@ -341,24 +385,42 @@ static bool await_message(struct member *member, enum script_message kind)
         while (rank_process_receive(process, &member->message))
             if (take_message(member) && member->message.head.kind == (int32_t)kind)
                 return true;
+        if (kind == SCRIPT_STEP && passed_step(member) > member->ow->complete_step)
+            break;
     }
     if (!member->is_over)
         look_at_end(member);
     return false;
 }
 
-/* Returns the file for the snapshot that is due, or NULL. A new copy would displace the one that a
- * second attempt needs, so it waits until the restore is verified. A large copy is left to a
- * checkpoint that follows soon, because that one could find no file otherwise. */
+/* Leaves the next step to serve in the message, or returns false if none follows. For ranks with
+ * counters that is the newest step that all of them have ended. */
+static bool await_step(struct member *member)
+{
+    struct onward *ow = member->ow;
+    bool is_asked = member->asked_step == 0 && await_message(member, SCRIPT_STEP);
+    if (!member->process->counter)
+        return is_asked;
+    member->asked_step = is_asked ? member->message.head.a : member->asked_step;
+    int64_t reached = member->asked_step > 0 ? member->asked_step : passed_step(member);
+    int64_t negated = member->trails ? -reached : 0;
+    if (!poll_task(member) || (member->trails && !team_max(&member->team, &negated, 1)))
+        member->is_over = true;
+    int64_t step = -negated > ow->complete_step ? -negated : ow->complete_step + 1;
+    if (member->is_over || reached < step)
+        return false;
+    own_state_skip_to(ow, step);
+    member->message.head = (struct wire_head){.code = member->asked_step == step, .a = step};
+    member->message.size = 0;
+    member->asked_step = member->asked_step == step ? 0 : member->asked_step;
+    return true;
+}
+
+/* Returns the file for the snapshot that is due, or NULL. */
 static struct snapshot_file *take_file(struct member *member, struct script_target *target)
 {
     struct onward *ow = member->ow;
-    struct copies_outlook outlook = copies_outlook(ow);
-    int64_t steps_left = worker_checkpoint_step(ow) - ow->complete_step;
-    bool gives_way = member->room.is_large && steps_left > 0 && steps_left <= outlook.interval / 2;
-    bool copies = copies_are_due(ow) && member->is_verified &&
-                  (outlook.is_each_step || (member->has_room && !gives_way));
-    if (!copies && !worker_checkpoint_is_due(ow))
+    if (!(copies_are_due(ow) && may_copy(member)) && !worker_checkpoint_is_due(ow))
         return NULL;
     return room_take(&member->room,
                      !worker_checkpoint_is_due(ow) ? ROOM_FOR_COPY
@@ -419,12 +481,13 @@ static bool serve_step(struct member *member, int64_t values[MEET_COUNT])
     bool is_ordered_soon = ordered >= 0 && ordered <= ow->complete_step + SOON_STEPS;
     values[MEET_PLACE] = step.b;
     values[MEET_NEGATED_PLACE] = -step.b;
-    if (!member->file) {
+    set_limit(member);
+    if (!member->file && (step.code == 1 || !member->process->counter))
         answer(member, (struct wire_head){.kind = SCRIPT_GO,
                                           .a = step.a,
                                           .b = copies_are_due(ow) || is_ordered_soon});
+    if (!member->file)
         return false;
-    }
     const int fds[] = {member->file->fd, member->snapshot.roles_fd};
     struct wire_head head = {
         .kind = SCRIPT_SAVE, .code = !holds && may_run_ahead(member), .a = step.a, .b = holds};
@@ -550,13 +613,14 @@ static void keep_room(struct member *member, const int64_t values[MEET_COUNT])
 static bool follow_step(struct member *member)
 {
     struct onward *ow = member->ow;
-    bool runs = await_message(member, SCRIPT_STEP);
+    bool runs = await_step(member);
     int64_t values[MEET_COUNT] = {runs, member->is_stopped, true, INT64_MIN, INT64_MIN, 0, 0};
     bool holds = runs && serve_step(member, values);
     values[MEET_WANTS_PLAN] = room_wants_plan(&member->room, member->snapshot.next_bytes);
     values[MEET_LACKS_ROOM] =
         member->is_verified ? !room_prepare(&member->room) : member->room.is_large;
     values[MEET_GOES_ON] = !holds;
+    values[MEET_LACKS_COUNTER] = !member->process->counter;
     values[MEET_IS_UNVERIFIED] = !member->is_verified;
     if (member->is_over || !team_max(&member->team, values, MEET_COUNT))
         return check(member, ONWARD_ERR_LOST);
@@ -564,6 +628,9 @@ static bool follow_step(struct member *member)
         onward_give_up(ow, ONWARD_ERR_STOPPED, "stopped before the script's first step");
         return check(member, ONWARD_ERR_LOST);
     }
+    member->trails = !values[MEET_LACKS_COUNTER];
+    if (member->file && member->process->counter && !holds)
+        answer(member, (struct wire_head){.kind = SCRIPT_GO, .a = ow->complete_step});
     if (!runs)
         begin_first_step(member);
     if (!values[MEET_RUNS] || (!runs && !advance(member, OWN_STATE_WANTED)))

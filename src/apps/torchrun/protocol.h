@@ -38,7 +38,9 @@ enum script_message {
     SCRIPT_FAILS, /* The script is about to exit with an error, which its peers will follow; what
                      and where; code: enum script_stage; a: its exit status */
     SCRIPT_WITNESSED, /* The script computes no further witness step. */
-    SCRIPT_ENDS       /* A rank of a job step is about to exit with status 0. */
+    SCRIPT_ENDS,      /* A rank of a job step is about to exit with status 0. */
+    SCRIPT_COUNTER    /* the file of a struct step_counter. Such a rank sends SCRIPT_STEP only from
+    the limit on, and always waits for SCRIPT_GO after a snapshot */
 };
 
 enum script_saved {
@@ -74,7 +76,8 @@ struct script_blob_role {
 enum script_stage {
     SCRIPT_IN_NEW_STEP,
     SCRIPT_IN_REPEATED_SETUP, /* up to the end of step 1 */
-    SCRIPT_IN_RESTORE         /* from there up to the last step that has been computed before */
+    SCRIPT_IN_RESTORE,        /* from there up to the last step that has been computed before */
+    SCRIPT_ON_PURPOSE         /* A program with the block ends its task, wherever it is. */
 };
 
 #endif

@@ -201,9 +201,11 @@ bool rank_process_receive(struct rank_process *process, struct wire_message *mes
         process->socket < 0 ? WIRE_EMPTY : wire_receive(process->socket, message);
     if (result == WIRE_CLOSED)
         wire_close(&process->socket);
+    int32_t kind = result == WIRE_RECEIVED ? message->head.kind : 0;
+    if (kind == SCRIPT_COUNTER && !process->counter)
+        process->counter = step_counter_map(message->fds[0]);
     if (result == WIRE_RECEIVED)
         wire_close_fds(message);
-    int32_t kind = result == WIRE_RECEIVED ? message->head.kind : 0;
     if (process->is_of_step && (kind == SCRIPT_FAILS || kind == SCRIPT_ENDS))
         note_end(process, (struct runner_result){.exit_status = (uint8_t)message->head.a});
     if (process->is_of_step && result == WIRE_CLOSED)

@@ -5,6 +5,7 @@
 
 #include "apps/gang/gang_command.h"
 #include "apps/gang/gang_tee.h"
+#include "apps/torchrun/step_counter.h"
 #include "apps/torchrun/step_rank.h"
 #include "host/programs/wire.h"
 
@@ -13,6 +14,7 @@ struct rank_process {
     struct runner *runner;
     bool is_of_step; /* There is no runner then. */
     struct step_rank step;
+    struct step_counter *counter; /* NULL: the rank tells of each step by a message */
     struct gang_tee tees[2];
     int listener, socket; /* -1: none */
     pid_t pid;            /* of the script, once it has connected */

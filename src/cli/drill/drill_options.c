@@ -74,8 +74,8 @@ static void check_input(const struct drill_input *input)
                        "behind it, and only --dir before it");
     if (input->script && (input->rehearsed || input->task.task || input->task.json))
         options_refuse("drill: %s: expected only --dir and --steps before it", input->script[0]);
-    if (input->steps && !input->script)
-        options_refuse("drill: --steps: expected torchrun and its arguments behind it");
+    if (input->steps && !input->script && !input->restored)
+        options_refuse("drill: --steps: expected a command behind it, such as torchrun or srun");
     if (!input->rehearsed && !input->restored && !input->script && !(input->mtbf_s > 0))
         options_refuse("drill: expected --mtbf SECONDS, the mean time between faults");
     if (wants(input, DRILL_CUT) && !input->strike.host_command)
@@ -88,11 +88,11 @@ static void check_input(const struct drill_input *input)
 static bool begins_command(const struct drill_input *input, char *const *words)
 {
     static const char *const verbs[] = {"torchrun", "accelerate", "deepspeed", "mpirun",
-                                        "mpiexec",  "srun",       "exec",      "mpiexec.hydra",
-                                        "ibrun",    NULL};
+                                        "mpiexec",  "exec",       NULL};
     extern const struct verb verb_python;
-    bool is_command = (is_one_of(words[0], verbs) || verb_is(&verb_python, words[0])) && words[1] &&
-                      !(input->mtbf_s > 0);
+    bool is_command =
+        (is_one_of(words[0], verbs) || verb_is(&verb_python, words[0]) || verb_of_site(words[0])) &&
+        words[1] && !(input->mtbf_s > 0);
     for (; is_command && *words; words++)
         is_command = !begins_with(*words, "--mtbf");
     return is_command;
@@ -140,7 +140,7 @@ static error_t parse_drill(int key, char *text, struct argp_state *state)
         return 0;
     default:
         if (key == ARGP_KEY_ARG && begins_command(input, state->argv + state->next - 1)) {
-            if (!strcmp(text, "mpirun") || !strcmp(text, "mpiexec"))
+            if ((!strcmp(text, "mpirun") || !strcmp(text, "mpiexec")) && !verb_of_site(text))
                 input->restored = state->argv + state->next;
             else
                 input->script = state->argv + state->next - 1;
@@ -172,7 +172,7 @@ static const struct argp_option table[] = {
      "instead, find a variable that a program with onward_world.h does not keep; the arguments of "
      "`onward run' follow",
      0},
-    {"steps", KEY_STEPS, "N", 0, "with torchrun: how many steps of the script to run at most",
+    {"steps", KEY_STEPS, "N", 0, "with a command: how many steps of its program to run at most",
      GROUP_STEPS},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};

@@ -194,13 +194,15 @@ enum {
     LEAST_STEPS = 4,
     LAST_INCARNATION = 3,
     NAME_BYTES = 32,
+    MOST_OWN_WORDS = 12,
     SLOWED_NS = 1200000000 /* in all, so that times in whole seconds differ too */
 };
 
 struct trial {
     const char *task;
     char run[PATH_MAX + NAME_BYTES], output[PATH_MAX + NAME_BYTES];
-    char inject[128], steps[NAME_BYTES]; /* further options, or "" */
+    char inject[128]; /* a further option, or "" */
+    long long steps;  /* after which the run ends; 0: at the program's end */
     struct sandbox sandbox;
     bool has_run;
     int status;
@@ -208,8 +210,10 @@ struct trial {
 
 struct restore_drill {
     const char *base;
+    const char *verb; /* of a job step; NULL: run */
     char *const *words;
-    long long last; /* step */
+    long long steps; /* that the user has asked for, or 0 */
+    long long last;  /* step */
     bool has_result;
     struct trial undisturbed, restored, unsaved, slowed;
 };
@@ -218,9 +222,23 @@ static int launch(struct child *child, const struct restore_drill *drill, const 
                   int input, struct error *error)
 {
     char self[PATH_MAX];
-    const char *own[] = {self,     "run",       "--quiet",           "--dir",       drill->base,
-                         "--task", trial->task, "--host-failures=1", trial->inject, trial->steps};
-    size_t own_count = sizeof own / sizeof *own - (*trial->inject ? 0 : 2), count = 0;
+    char steps[NAME_BYTES];
+    const char *own[MOST_OWN_WORDS] = {self,          drill->verb ? drill->verb : "run",
+                                       "--quiet",     "--dir",
+                                       drill->base,   "--task",
+                                       trial->task,   "--host-failures=1",
+                                       "--no-requeue"};
+    size_t own_count = 0, count = 0;
+    while (own[own_count])
+        own_count++;
+    if (*trial->inject)
+        own[own_count++] = trial->inject;
+    snprintf(steps, sizeof steps, "%s%lld",
+             drill->verb ? "" : "--steps=", drill->steps > 0 ? drill->steps : trial->steps);
+    if (drill->verb && setenv(DIGESTS_STEPS_VARIABLE, steps, 1) != 0)
+        return error_set(error, ONWARD_ERR_MEMORY, "drill: out of memory");
+    if (!drill->verb && (drill->steps > 0 || trial->steps > 0))
+        own[own_count++] = steps;
     while (drill->words[count])
         count++;
     char **arguments = calloc(own_count + count + 1, sizeof *arguments);
@@ -283,7 +301,7 @@ static int run_restored(struct restore_drill *drill)
     long long last = drill->last;
     snprintf(trial->inject, sizeof trial->inject,
              "--inject=kill:worker=0@step=%lld,kill:worker=0@step=%lld", last / 2, last / 2 + 1);
-    snprintf(trial->steps, sizeof trial->steps, "--steps=%lld", last + 2);
+    trial->steps = last + 2;
     printf("running it with restores at steps %lld and %lld of %lld\n", last / 2, last / 2 + 1,
            last + 1);
     return run(drill, trial, "1");
@@ -408,8 +426,8 @@ static int run_all(struct restore_drill *drill)
         return status != 0 ? status : first->status;
     drill->last = restore_last_step(first->run, 1);
     if (drill->last + 1 < LEAST_STEPS || restore_last_step(first->run, 2) >= 0) {
-        say("drill: --restore: expected a program with onward_world.h that makes %d steps or more "
-            "without a loss, and no --task, --dir or --inject behind --restore",
+        say("drill: expected a program with onward_world.h that makes %d steps or more "
+            "without a loss, and no --task, --dir or --inject among its options",
             LEAST_STEPS);
         return EXIT_USAGE;
     }
@@ -427,14 +445,16 @@ static int run_all(struct restore_drill *drill)
     return status != 0 ? status : 1;
 }
 
-int restore_drill_run(char *const *words, const char *directory)
+int restore_drill_run(const char *verb, char *const *words, const char *directory, int64_t steps)
 {
     char base[PATH_MAX];
     struct error error;
     if (sandbox_make_base(directory, base, &error) != ONWARD_OK)
         return say_error(&error);
     struct restore_drill drill = {.base = base,
+                                  .verb = verb,
                                   .words = words,
+                                  .steps = steps,
                                   .undisturbed.task = "undisturbed",
                                   .restored.task = "restored",
                                   .unsaved.task = "unsaved",

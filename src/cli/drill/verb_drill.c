@@ -27,6 +27,7 @@
 #include "cli/view/progress.h"
 #include "launch/follow/watch.h"
 #include "launch/hosts/host_names.h"
+#include "launch/programs/library_use.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 
@@ -460,8 +461,12 @@ static int drill_main(int argc, char **argv)
 {
     struct drill_input input;
     drill_options_parse(argc, argv, &input);
-    if (input.restored)
-        return restore_drill_run(input.restored, input.task.directory);
+    if (input.restored) /* onward mpirun leaves a program of MPICH to a job step. */
+        return restore_drill_run(library_find_mpich_block(input.restored) ? "mpirun" : NULL,
+                                 input.restored, input.task.directory, input.steps);
+    if (input.script && library_find_block(input.script + 1))
+        return restore_drill_run(input.script[0], input.script + 1, input.task.directory,
+                                 input.steps);
     if (input.script)
         return script_drill_run(input.script, input.task.directory, input.steps);
     if (input.rehearsed)

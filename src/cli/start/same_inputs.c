@@ -156,9 +156,8 @@ int same_inputs_collect(struct same_inputs *same, const struct launch_options *o
                    : inputs_default_rule(&same->rule, error);
     if (code != ONWARD_OK)
         return code;
-    if (given && start_is_world(record) && is_kind(record, "run"))
-        setenv(INPUTS_RULE_VARIABLE, given,
-               1);                 /* The ranks apply it to the files that they read. */
+    if (given && start_is_world(record)) /* The ranks apply it to the files that they read. */
+        setenv(INPUTS_RULE_VARIABLE, given, 1);
     setenv("ONWARD_DIR", base, 1); /* A directory that holds it is no input. */
     collect(same, options, record, *again);
     if (same->rule != INPUTS_AFRESH ||

@@ -5,6 +5,8 @@ libcli_la_SOURCES += \
 	src/cli/verbs/complete.c \
 	src/cli/verbs/join_check.c \
 	src/cli/verbs/join_check.h \
+	src/cli/verbs/mpich_line.c \
+	src/cli/verbs/mpich_line.h \
 	src/cli/verbs/new_task.c \
 	src/cli/verbs/new_task.h \
 	src/cli/verbs/standing.c \

@@ -81,6 +81,10 @@ static int run_line(const struct argp *argp, const char *title, const char *row,
         options_refuse("%s: out of memory", argv[0]);
     if (find_program(line.at[0], path, sizeof path, &error) != ONWARD_OK)
         options_refuse("%s", error.text);
+    bool is_file;
+    const char *nodes = step_line_find_nodes(site_launcher_find(row), &line, &is_file);
+    if (nodes && !batch_now() && strcmp(row, "srun") != 0) /* Only the line knows the hosts. */
+        launch_read_hosts(&launch, is_file ? "--hostfile" : "--hosts", nodes);
     launch.requeues_by_default = true;
     struct task_record record =
         new_task(&launch, "torchrun", find_name(site_launcher_find(row), &line));
@@ -135,19 +139,19 @@ static const char *file_of(const char *path)
     return strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
 }
 
+const struct argp site_argp = {.options = option_table,
+                               .parser = parse_option,
+                               .args_doc = "[OPTION OF THE LAUNCHER...] COMMAND [ARGUMENT...]",
+                               .doc = "Runs the site's launcher with these arguments, and "
+                                      "saves the training as onward srun does.",
+                               .children = children};
+
 static int site_main(int argc, char **argv)
 {
-    static const struct argp argp = {.options = option_table,
-                                     .parser = parse_option,
-                                     .args_doc =
-                                         "[OPTION OF THE LAUNCHER...] COMMAND [ARGUMENT...]",
-                                     .doc = "Runs the site's launcher with these arguments, and "
-                                            "saves the training as onward srun does.",
-                                     .children = children};
     const char *row = !strcmp(file_of(argv[0]), "ibrun")     ? "ibrun"
                       : !strcmp(file_of(argv[0]), "mpiexec") ? "pals"
                                                              : "hydra";
-    return run_line(&argp, *row == 'i' ? "onward ibrun" : "onward mpiexec.hydra", row, argv[0],
+    return run_line(&site_argp, *row == 'i' ? "onward ibrun" : "onward mpiexec.hydra", row, argv[0],
                     argc, argv);
 }
 

@@ -17,6 +17,7 @@
 #include "cli/options/mpirun_arguments.h"
 #include "cli/start/job_line.h"
 #include "cli/start/start.h"
+#include "cli/verbs/mpich_line.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
 #include "host/setup/stored_input.h"
@@ -410,6 +411,9 @@ static int run_main(int argc, char **argv)
 {
     struct run_input input = {.plain = {(char *)"", (char *)"", (char *)"", (char *)""}};
     struct error error;
+    char *const *of_mpich = library_find_mpich_block(argv + 1);
+    if (of_mpich)
+        return mpich_line_run(argc, argv, of_mpich);
     discovery_note_start(argc, argv);
     launch_options_init(&input.launch);
     mpirun_arguments_parse(&run_argp, argc, argv, &input, &input.launch, &input.line);

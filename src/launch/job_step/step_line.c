@@ -110,6 +110,21 @@ static bool take_any(const struct texts *line, uint32_t *at, const char *const *
     return false;
 }
 
+const char *step_line_find_nodes(const struct site_launcher *launcher, const struct texts *line,
+                                 bool *is_file)
+{
+    uint32_t command = step_line_find_command(launcher, line);
+    for (uint32_t at = 1; at < command; at++) {
+        for (const char *const *name = launcher->nodes_options; name && *name; name++) {
+            const char *value = take_value(line, &at, *name);
+            *is_file = strchr(*name, 'f') != NULL;
+            if (value)
+                return value;
+        }
+    }
+    return NULL;
+}
+
 /* Returns what has to stand before onward's variables in a list of exported ones, or NULL if the
  * list has all variables. */
 static const char *kept_exports(const char *list)

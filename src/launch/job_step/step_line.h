@@ -37,5 +37,8 @@ void step_line_clear(struct step_line *line);
 /* Returns the index of the first word behind the launcher's options, as far as that can be told
  * without the launcher's own parser. */
 uint32_t step_line_find_command(const struct site_launcher *launcher, const struct texts *line);
+/* Returns the value of the launcher's option that names the nodes, or NULL. */
+const char *step_line_find_nodes(const struct site_launcher *launcher, const struct texts *line,
+                                 bool *is_file);
 
 #endif

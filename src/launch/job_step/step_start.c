@@ -11,15 +11,20 @@
 #include "base/keeper_call.h"
 #include "base/mounts.h"
 #include "base/sandbox.h"
+#include "host/rank/rank_setup.h"
 #include "host/setup/stored_input.h"
 #include "launch/job_step/step_environment.h"
 #include "launch/job_step/step_line.h"
+#include "launch/programs/first_versions.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_completion.h"
 
 enum { GRACE_TURN_MS = 20 };
 static const double first_search_s = 0.2, exit_limit_s = 5;
+
+/* The launcher sets these for the ranks, after it has put the user's variables aside. */
+static const char *const passed_variables[] = {SANDBOX_VARIABLE, INPUTS_RULE_VARIABLE, NULL};
 
 static int name_folder(const struct job_step *step, int64_t number, char path[PATH_MAX],
                        struct error *error)
@@ -138,6 +143,20 @@ static void list_mounts(const struct job_step *step, char *text, size_t text_byt
         add_mount(&list, settings->entry);
 }
 
+/* Returns the user's line with the programs that the task began with, if they were built anew. */
+static struct texts take_first_versions(const struct job_step *step, struct texts *environment)
+{
+    struct texts words = {.at = NULL};
+    const char *first = getenv(FIRST_LIBRARIES_VARIABLE), *now = getenv("LD_LIBRARY_PATH");
+    for (uint32_t i = 0; i < step->record.line.count; i++)
+        texts_add(&words, "%s",
+                  first_versions_find(step->task->settings->allotment->versions,
+                                      step->record.line.at[i]));
+    if (first)
+        texts_set(environment, "LD_LIBRARY_PATH", "%s%s%s", first, now ? ":" : "", now ? now : "");
+    return words;
+}
+
 static bool build_line(struct job_step *step, bool is_directed, struct step_line *line)
 {
     const struct job_step_settings *settings = step->settings;
@@ -147,12 +166,14 @@ static bool build_line(struct job_step *step, bool is_directed, struct step_line
     char *healthy_nodes = is_directed ? list_nodes(step, true) : NULL;
     if (is_directed)
         renames = step_record_list_renames(&step->record, step->task->places);
-    if (getenv(SANDBOX_VARIABLE))
-        texts_set(&environment, SANDBOX_VARIABLE, "%s", getenv(SANDBOX_VARIABLE));
+    struct texts words = take_first_versions(step, &environment);
+    for (const char *const *name = passed_variables; *name; name++)
+        if (getenv(*name))
+            texts_set(&environment, *name, "%s", getenv(*name));
     char mounts[6 * PATH_MAX];
     list_mounts(step, mounts, sizeof mounts);
     struct step_line_plan plan = {.launcher = settings->launcher,
-                                  .line = &step->record.line,
+                                  .line = &words,
                                   .environment = &environment,
                                   .is_again = step->start_count > 0 || settings->is_resumed,
                                   .nodes = healthy_nodes ? nodes : NULL,
@@ -168,11 +189,13 @@ static bool build_line(struct job_step *step, bool is_directed, struct step_line
                                   .entry_library = settings->entry_library,
                                   .files_library = settings->files_library};
     bool is_built = step_line_build(&plan, line) && !environment.lacks_memory &&
-                    !renames.lacks_memory && is_directed == (plan.nodes != NULL);
+                    !renames.lacks_memory && !words.lacks_memory &&
+                    is_directed == (plan.nodes != NULL);
     if (is_built && line->is_renamed)
         tell_renames(step, &renames);
     texts_clear(&environment);
     texts_clear(&renames);
+    texts_clear(&words);
     free(nodes);
     free(healthy_nodes);
     return is_built;

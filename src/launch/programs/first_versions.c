@@ -267,6 +267,14 @@ void first_versions_look(struct first_versions *versions, const char *run,
     }
 }
 
+const char *first_versions_find(const struct first_versions *versions, const char *word)
+{
+    for (const struct version *each = versions ? versions->list : NULL; each; each = each->next)
+        if (each->copy && !each->loader && !strcmp(each->word, word))
+            return each->copy;
+    return word;
+}
+
 const char *const *first_versions_apply(struct first_versions *versions, const char *const *words,
                                         uint32_t count)
 {
@@ -275,11 +283,7 @@ const char *const *first_versions_apply(struct first_versions *versions, const c
         return words;
     versions->words = result;
     result[count] = NULL;
-    for (uint32_t i = 0; i < count; i++) {
-        result[i] = words[i];
-        for (const struct version *each = versions->list; each; each = each->next)
-            if (each->copy && !each->loader && !strcmp(each->word, words[i]))
-                result[i] = each->copy;
-    }
+    for (uint32_t i = 0; i < count; i++)
+        result[i] = first_versions_find(versions, words[i]);
     return result;
 }

@@ -27,6 +27,8 @@ struct first_versions_listener {
 void first_versions_look(struct first_versions *versions, const char *run,
                          struct first_versions_listener listener);
 
+/* Returns the first version of the program that `word` names, or the word itself. */
+const char *first_versions_find(const struct first_versions *versions, const char *word);
 /* Returns the command with first versions in the place of changed programs. The result is valid
  * until the next call. */
 const char *const *first_versions_apply(struct first_versions *versions, const char *const *words,

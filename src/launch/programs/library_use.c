@@ -14,6 +14,7 @@
 
 #include "base/match.h"
 #include "base/process/captured_command.h"
+#include "launch/programs/find.h"
 
 static const double list_limit_s = 10;
 
@@ -139,6 +140,44 @@ bool library_is_used(const char *path)
 bool library_of_world_is_used(const char *path)
 {
     return uses(path, "libonward-world.so") || uses(path, "libonward-block.so");
+}
+
+static void find_block(void *is_found, const char *name, const char *path)
+{
+    (void)path;
+    *(bool *)is_found |=
+        begins_with(name, "libonward-block.so") || begins_with(name, "libonward-world.so");
+}
+
+/* The library of MPICH's ABI has the number 12. Debian and Cray give it names of their own. */
+static void find_mpich(void *is_found, const char *name, const char *path)
+{
+    static const char *const names[] = {"libmpi.so.12", "libmpich",     "libmpi_cray",
+                                        "libmpi_gnu",   "libmpi_intel", NULL};
+    (void)path;
+    *(bool *)is_found |= begins_with_any(name, names);
+}
+
+static bool loads(const char *word, library_visitor *find)
+{
+    char path[PATH_MAX];
+    bool is_found = false;
+    if (*word != '-' && find_program(word, path, sizeof path, NULL) == ONWARD_OK)
+        library_visit(path, NULL, find, &is_found);
+    return is_found;
+}
+
+char *const *library_find_block(char *const *words)
+{
+    while (*words && !loads(*words, find_block))
+        words++;
+    return *words ? words : NULL;
+}
+
+char *const *library_find_mpich_block(char *const *words)
+{
+    char *const *found = library_find_block(words);
+    return found && loads(*found, find_mpich) ? found : NULL;
 }
 
 bool library_keep_is_used(const char *path)

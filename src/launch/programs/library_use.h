@@ -9,7 +9,11 @@
 bool library_is_used(const char *path);
 /* The same for libonward-world and libonward-block. */
 bool library_of_world_is_used(const char *path);
-/* The same for the name onward_keep. */
+/* Return the first of these words that names a program with the block, or one that also loads
+ * MPICH or a descendant of it. The list ends with NULL, which also stands for no such word. */
+char *const *library_find_block(char *const *words);
+char *const *library_find_mpich_block(char *const *words);
+/* The same as library_is_used, for the name onward_keep. */
 bool library_keep_is_used(const char *path);
 /* Returns true for a program that loads a library of any MPI. */
 bool library_of_mpi_is_used(const char *path);

@@ -194,6 +194,11 @@ void own_state_pass(struct onward *ow)
     ow->state->own.passed_step = ow->complete_step;
 }
 
+void own_state_skip_to(struct onward *ow, int64_t step)
+{
+    ow->complete_step = step - 1;
+}
+
 int64_t own_state_filling_ns(const struct onward *ow)
 {
     return ow->state->own.filling_ns;

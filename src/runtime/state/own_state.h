@@ -76,6 +76,9 @@ void own_state_end(struct onward *ow);
 void own_state_lend(struct onward *ow, const struct own_loan *loan);
 /* A copy that is due follows the next step, and a checkpoint is ordered again. */
 void own_state_pass(struct onward *ow);
+/* Call this in a step of a lent state. The next onward_next then completes `step`, and the steps
+ * before it count as passed. All workers must skip alike. */
+void own_state_skip_to(struct onward *ow, int64_t step);
 /* Returns how long the newest filling took; 0 in a task without such a state. */
 int64_t own_state_filling_ns(const struct onward *ow);
 

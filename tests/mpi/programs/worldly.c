@@ -156,6 +156,25 @@ static int read_steps(void)
     return steps;
 }
 
+/* The steps take microseconds, and go on until the file exists. */
+static void count_quickly(const char *path)
+{
+    unsigned long long turns = 0, sum = 0;
+    for (int ends = 0; !ends;) {
+        ONWARD_STATE {
+            ONWARD_KEEP(turns, sum);
+        }
+        sum += ++turns;
+        if (turns % 1024 != 0)
+            continue;
+        usleep(1000);
+        ends = access(path, F_OK) == 0;
+        MPI_Bcast(&ends, 1, MPI_INT, 0, MPI_COMM_WORLD);
+    }
+    if (rank == 0 && sum == turns * (turns + 1) / 2)
+        printf("no step was left out or repeated\n");
+}
+
 /* Libraries clean up like this. */
 static int on_finalize(MPI_Comm comm, int key, void *value, void *extra)
 {
@@ -175,6 +194,10 @@ int main(int argc, char **argv)
     MPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, on_finalize, &key, NULL);
     MPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
     catch_signals();
+    if (is("quick")) {
+        count_quickly(argv[2]);
+        return MPI_Finalize();
+    }
     int steps = is("reads") ? read_steps() : argc > 2 ? SLOW_STEPS : STEPS;
     for (; step < steps && size <= MOST_RANKS && !is_any_warned(); step++) {
         keep_state();
