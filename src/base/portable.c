@@ -7,6 +7,16 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+/* A wheel is built with the headers of an old kernel, and mostly runs on a newer one. */
+#if !defined SYS_close_range && (defined __x86_64__ || defined __aarch64__)
+#define SYS_close_range 436
+#endif
+#if !defined SYS_pidfd_open && (defined __x86_64__ || defined __aarch64__)
+#undef SYS_pidfd_send_signal
+#define SYS_pidfd_send_signal 424
+#define SYS_pidfd_open 434
+#endif
+
 enum { MAX_DESCRIPTORS = 1 << 20 };
 
 #define NAMED(name) [SIG##name] = #name

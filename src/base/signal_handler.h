@@ -5,6 +5,7 @@
 
 #include <signal.h>
 #include <stdbool.h>
+#include <stddef.h>
 
 /* If the calling thread is inside of a signal's handler, the process dies as it would have without
  * that handler. Returns otherwise. PETSc, for one, answers SIGBUS and SIGSEGV by MPI_Abort. */

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "files/call.h"
@@ -24,7 +25,8 @@
 
 enum { NO_LINK = AT_SYMLINK_NOFOLLOW };
 
-/* The room calls stat itself, which a container's C library may lack (base/old_libc.h). */
+/* The room calls stat itself, which a container's C library may lack (base/old_libc.h). A wheel is
+ * built with a C library that lacks it, and runs with one that has it. */
 #define STATS(name, parameters, at, flags)                                                         \
     WRAPPER(int, name, LIST parameters)                                                            \
     {                                                                                              \
@@ -38,22 +40,20 @@ enum { NO_LINK = AT_SYMLINK_NOFOLLOW };
     }
 
 /* clang-format off */
-#ifdef OLD_LIBC_MAY_LACK_STAT
+#if defined OLD_LIBC_MAY_LACK_STAT || !__GLIBC_PREREQ(2, 33)
 STATS(stat, (const char *path, void *status), AT_FDCWD, 0)
 STATS(lstat, (const char *path, void *status), AT_FDCWD, NO_LINK)
 STATS(fstatat, (int at, const char *path, void *status, int flags), at, flags)
-#elif __GLIBC_PREREQ(2, 33)
+#else
 LOOKS(stat, 0, (const char *path, void *status), (call.path, status))
 LOOKS(lstat, NO_LINK, (const char *path, void *status), (call.path, status))
 ON_PATH(int, fstatat, INTENT_LOOK, at, flags, (int at, const char *path, void *status, int flags),
         (at, call.path, status, flags))
 #endif
-#if __GLIBC_PREREQ(2, 33)
 LOOKS(stat64, 0, (const char *path, void *status), (call.path, status))
 LOOKS(lstat64, NO_LINK, (const char *path, void *status), (call.path, status))
 ON_PATH(int, fstatat64, INTENT_LOOK, at, flags, (int at, const char *path, void *status, int flags),
         (at, call.path, status, flags))
-#endif
 LOOKS(statfs, 0, (const char *path, void *status), (call.path, status))
 LOOKS(statfs64, 0, (const char *path, void *status), (call.path, status))
 LOOKS(statvfs, 0, (const char *path, void *status), (call.path, status))
@@ -117,7 +117,7 @@ WRAPPER(int, __fxstatat, int version, int at, const char *path, void *status, in
 {
     struct call call;
     if (!NEXT(__fxstatat))
-        return fstatat(at, path, status, flags);
+        return wrap_fstatat(at, path, status, flags);
     call_begin(&call, INTENT_LOOK, at, path, flags);
     return NEXT(__fxstatat)(version, at, call.path, status, flags);
 }
