@@ -3,3 +3,9 @@ systems = bookworm trixie testing
 check-systems:
 	@for suite in $(systems); do $(srcdir)/tests/systems/check $(srcdir) $$suite || exit 1; done
 EXTRA_DIST += tests/systems/check tests/systems/inside
+
+# Compiles for aarch64, and runs the unit tests under emulation.
+check-aarch64:
+	$(srcdir)/tests/systems/aarch64 $(srcdir) aarch64
+.PHONY: check-aarch64
+EXTRA_DIST += tests/systems/aarch64
