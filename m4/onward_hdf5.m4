@@ -30,10 +30,12 @@ AC_PREPROC_IFELSE([AC_LANG_SOURCE([[
 AC_MSG_CHECKING([how HDF5 can be loaded late])
 onward_saved_LIBS=$LIBS
 LIBS="$HDF5_LIBS $LIBS"
-onward_hdf5_soname=
-AC_LINK_IFELSE([AC_LANG_PROGRAM([[#include <hdf5.h>]], [[return H5open();]])],
-  [onward_hdf5_soname=`LC_ALL=C objdump -p conftest$ac_exeext 2>/dev/null |
-     sed -n 's/^ *NEEDED *\(libhdf5.*\)/\1/p' | head -n 1`])
+AC_ARG_VAR([HDF5_SONAME], [the name by which HDF5 is loaded, where a package renames it])
+onward_hdf5_soname=$HDF5_SONAME
+AS_IF([test -z "$onward_hdf5_soname"],
+  [AC_LINK_IFELSE([AC_LANG_PROGRAM([[#include <hdf5.h>]], [[return H5open();]])],
+    [onward_hdf5_soname=`LC_ALL=C objdump -p conftest$ac_exeext 2>/dev/null |
+       sed -n 's/^ *NEEDED *\(libhdf5.*\)/\1/p' | head -n 1`])])
 AS_IF([test -n "$onward_hdf5_soname"],
   [AC_DEFINE_UNQUOTED([HDF5_SONAME], ["$onward_hdf5_soname"], [the shared library, to load it late])])
 AC_MSG_RESULT([${onward_hdf5_soname:-not at all}])

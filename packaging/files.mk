@@ -1,7 +1,7 @@
 # Packages and recipes, below packages/ of the build directory; made from the archive of a release, as others
 # would make them. The templates of this folder are filled in by configure (m4/onward_packages.m4).
 EXTRA_DIST += packaging/rpmlintrc packaging/debian packaging/easybuild packaging/spack \
-	packaging/conda/conda_build_config.yaml pyproject.toml packaging/pip/hook.py packaging/pip/portable.py
+	packaging/conda/conda_build_config.yaml pyproject.toml packaging/pip/build packaging/pip/hook.py packaging/pip/portable.py
 modulefilesdir = $(pkgdatadir)/modulefiles/onward
 modulefiles_DATA = packaging/modulefiles/$(PACKAGE_VERSION)
 
@@ -33,12 +33,9 @@ recipes: dist packaging/onward.def packaging/easybuild/onward.eb packaging/spack
 	sed "s/@SHA256@/$$sum/" packaging/spack/package.py >packages/recipes/spack_repo/onward/packages/onward/package.py
 	printf 'repo:\n  namespace: onward\n  api: v2.0\n' >packages/recipes/spack_repo/onward/repo.yaml
 
-# A wheel with all libraries but Open MPI. pip builds onward anew for it, with the compiler and the MPI of this build.
+# A wheel that needs nothing. pip builds onward anew for it, with the compiler and the libraries of conda-forge.
 wheel:
-	rm -rf packages/wheel
-	ONWARD_WHEEL=portable CC='$(CC)' CFLAGS='$(CFLAGS)' CPPFLAGS='$(CPPFLAGS)' LDFLAGS='$(LDFLAGS)' MPICC='$(MPICC)' \
-	PKG_CONFIG='$(PKG_CONFIG)' PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' MAKEFLAGS= \
-		$(PYTHON) -m pip wheel --no-deps --wheel-dir packages/wheel '$(abs_srcdir)'
+	$(srcdir)/packaging/pip/build packages
 
 # A channel with the package for conda. conda-forge's own pins choose the compiler and the libraries.
 conda_tools = packages/conda-tools
@@ -58,7 +55,12 @@ check-install:
 	for way in $(WAYS); do case $$way in wheel | conda) $(MAKE) $$way || exit ;; esac; done
 	$(srcdir)/tests/packages/ways '$(abs_builddir)/packages' $(WAYS)
 
+# The wheel in roots that have nothing else, and in the lab's Slurm. It needs root, and the PyTorch of scripts/setup-pypi.
+check-wheel: wheel
+	$(srcdir)/tests/packages/wheel packages pypi/lib/python3*/site-packages
+	@$(MAKE) --no-print-directory check-slurm slurm_tests=tests/slurm/wheel.slurm
+
 # The packages in a root directory of their own, as root.
 check-packages:
 	$(srcdir)/tests/packages/check packages
-.PHONY: deb rpm recipes wheel conda check-install check-packages
+.PHONY: deb rpm recipes wheel conda check-install check-wheel check-packages

@@ -1,7 +1,7 @@
 """Builds onward by configure and make, and hands hatchling the installed tree.
 
 pip puts that tree at the top of the environment: bin, lib, libexec, include and share. ONWARD_CONFIGURE
-adds switches of configure. ONWARD_WHEEL=portable puts every library except Open MPI into the wheel.
+adds switches of configure. The script `build` sets ONWARD_WHEEL, for a wheel with all libraries.
 """
 import os
 import pathlib
@@ -24,13 +24,11 @@ TOOLS = {"make": ("make",) * 3, "pkg-config": ("pkg-config", "pkgconf-pkg-config
 AUTOTOOLS = {"autoreconf": ("autoconf",) * 3, "automake": ("automake",) * 3, "libtoolize": ("libtool",) * 3}
 
 
-def demand_tools(has_configure: bool, is_portable: bool) -> None:
+def demand_tools(has_configure: bool) -> None:
     """Ends with one line if programs are missing. configure does the same for libraries."""
     named = shlex.split(os.environ.get("CC", ""))
     tools = {named[0] if named else "gcc" if shutil.which("gcc") else "cc": COMPILER, **TOOLS,
              **({} if has_configure else AUTOTOOLS)}
-    if is_portable:
-        tools["patchelf"] = ("patchelf",) * 3
     missing = {tool: packages for tool, packages in tools.items() if not shutil.which(tool)}
     if missing:
         debian, fedora, conda = (" ".join(packages) for packages in zip(*missing.values()))
@@ -51,19 +49,17 @@ def run(command: List[str], directory: pathlib.Path) -> None:
     raise SystemExit("\n".join([*lines[-30:], f"onward: `{shlex.join(command)}' failed"]))
 
 
-def install(source: pathlib.Path, work: pathlib.Path, is_portable: bool) -> pathlib.Path:
+def install(source: pathlib.Path, work: pathlib.Path) -> pathlib.Path:
     """Builds in work/build, and returns the top of the installed tree."""
     has_configure = (source / "configure").exists()
-    demand_tools(has_configure, is_portable)
+    demand_tools(has_configure)
     (work / "source").symlink_to(source)  # Automake refuses a path with blanks.
     if not has_configure:
         run(["autoreconf", "-fi"], source)
     build = work / "build"
     build.mkdir()
-    # ScaLAPACK is built for one Open MPI, and so is the mpirun that configure finds.
-    portable = ["--without-scalapack", "MPIRUN=mpirun"] if is_portable else []
     run(["../source/configure", f"--prefix=/{PREFIX}", f"--libdir=/{PREFIX}/lib", "--without-check",
-         "--disable-dependency-tracking", "PYTHON=:", *portable,
+         "--disable-dependency-tracking", "PYTHON=:",
          *shlex.split(os.environ.get("ONWARD_CONFIGURE", ""))], build)
     run(["make", f"-j{min(len(os.sched_getaffinity(0)), MOST_JOBS)}"], build)
     run(["make", "install-strip", f"DESTDIR={work}"], build)
@@ -83,14 +79,15 @@ def replace_links(lib: pathlib.Path) -> None:
 
 class Hook(BuildHookInterface[Any]):
     def initialize(self, version: str, build_data: Dict[str, Any]) -> None:
-        source, is_portable = pathlib.Path(self.root), os.environ.get("ONWARD_WHEEL") == "portable"
+        source, tools = pathlib.Path(self.root), os.environ.get("ONWARD_WHEEL")
         self._work = tempfile.TemporaryDirectory(prefix="onward-pip.")
         work = pathlib.Path(self._work.name)
-        top = install(source, work, is_portable)
+        top = install(source, work)
         replace_links(top / "lib")
         system, _, machine = sysconfig.get_platform().partition("-")
-        if is_portable:
-            system = runpy.run_path(str(source / "packaging/pip/portable.py"))["bundle"](top, work / "build")
+        if tools:
+            bundle = runpy.run_path(str(source / "packaging/pip/portable.py"))["bundle"]
+            system = bundle(top, work / "build", pathlib.Path(tools))
         build_data["pure_python"] = False
         build_data["tag"] = f"py3-none-{system}_{machine}"  # The module calls the library by ctypes.
         build_data["shared_data"] = {str(folder): folder.name for folder in top.iterdir()}

@@ -1,1 +1,2 @@
-EXTRA_DIST += tests/packages/use tests/packages/check tests/packages/ways
+EXTRA_DIST += tests/packages/use tests/packages/check tests/packages/ways tests/packages/wheel tests/packages/wheel_user tests/packages/ddp.py \
+	tests/slurm/wheel.slurm

@@ -124,3 +124,6 @@ tests_unit_host_keeper_test_channel_LDADD = libhost.la $(store_test_ldadd)
 unit_tests += tests/unit/host/setup/test_local_ranks
 tests_unit_host_setup_test_local_ranks_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_host_setup_test_local_ranks_LDADD = libcli.la $(store_test_ldadd)
+unit_tests += tests/unit/host/setup/test_own_mpi
+tests_unit_host_setup_test_own_mpi_CPPFLAGS = $(libhost_la_CPPFLAGS) $(unit_cflags)
+tests_unit_host_setup_test_own_mpi_LDADD = libhost.la $(store_test_ldadd)

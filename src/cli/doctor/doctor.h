@@ -8,7 +8,7 @@
 
 #include "base/error.h"
 #include "cli/doctor/hiding.h"
-#include "launch/hosts/dialect.h"
+#include "launch/hosts/mpirun_choice.h"
 
 enum { DOCTOR_MAX_CHECKS = 40, DOCTOR_MAX_HOSTS_TOLD = 8 };
 
@@ -28,10 +28,11 @@ struct doctor {
     struct hiding hiding;
     uint32_t count;
     struct check checks[DOCTOR_MAX_CHECKS];
-    char mpirun[PATH_MAX], probe[PATH_MAX]; /* paths; "" if not found */
-    const struct dialect *dialect;          /* the kind of mpirun */
-    bool recovers;                          /* MPI can recover in place. */
-    char base[PATH_MAX]; /* DIR or its nearest existing ancestor; "" if invalid */
+    char probe[PATH_MAX]; /* its path; "" if not found */
+    struct mpirun_choice mpirun;
+    struct command_settings command; /* which mpirun runs onward's own members, and how */
+    bool recovers;                   /* MPI can recover in place. */
+    char base[PATH_MAX];             /* DIR or its nearest existing ancestor; "" if invalid */
 };
 
 /* Records the result of a check. The advice is printed if the check failed. */

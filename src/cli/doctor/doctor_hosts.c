@@ -77,16 +77,13 @@ static int open_trip(struct trip *trip, struct error *error)
                                                     .task = strrchr(trip->directory, '/') + 1,
                                                     .base = doctor->base,
                                                     .local_directory = "/dev/shm"},
-                                         .command = {.mpirun = doctor->mpirun,
-                                                     .dialect = doctor->dialect,
-                                                     .is_root = geteuid() == 0,
-                                                     .in_allocation = batch_now() != NULL},
+                                         .command = doctor->command,
                                          .member_count = hosts.count,
                                          .most_members = hosts.count,
                                          .min_workers = 1,
                                          .core_count = facts_core_count(),
                                          .detect_s = 5};
-    command_keepalive_prefix(doctor->mpirun, trip->allotment.keepalive,
+    command_keepalive_prefix(doctor->mpirun.path, trip->allotment.keepalive,
                              sizeof trip->allotment.keepalive);
     code = places_open(&trip->allotment.places, &hosts, error);
     hosts_clear(&hosts);
@@ -155,7 +152,7 @@ static double run_on_hosts(struct trip *trip, const char *const *program, uint32
     static const char *const beat[] = {"-x", "ONWARD_BEAT"};
     trip->allotment.command.mpirun_arguments = beat;
     trip->allotment.command.mpirun_argument_count =
-        getenv(beat[1]) && !trip->doctor->dialect->is_hydra ? 2 : 0;
+        getenv(beat[1]) && !trip->doctor->command.dialect->is_hydra ? 2 : 0;
     result->output[0] = '\0';
     if (allot_command(&trip->allotment, 1, error) == ONWARD_OK)
         mpi_probe_run(trip->allotment.argv, start_limit_s, result, error);

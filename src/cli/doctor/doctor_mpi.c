@@ -1,6 +1,7 @@
 /* doctor_mpi.c - checks mpirun and MPI on this machine. Features are not inferred from version
  * numbers: onward-probe tries each one, with a time limit. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,41 +28,58 @@ static bool version_of(const char *program, char *line, size_t line_bytes)
     return true;
 }
 
+static void check_prrte(struct doctor *doctor)
+{
+    char version[128], beside[PATH_MAX + 16];
+    /* An Open MPI outside of the system brings its own prterun. */
+    const char *mpirun = doctor->mpirun.path, *slash = strrchr(mpirun, '/');
+    snprintf(beside, sizeof beside, "%.*sprterun", slash ? (int)(slash + 1 - mpirun) : 0, mpirun);
+    bool works =
+        version_of(access(beside, X_OK) == 0 ? beside : "prterun", version, sizeof version);
+    doctor_check(doctor, "prrte", false, works, "put prterun in PATH to see its version", "%s",
+                 works ? version : "prterun does not say its version");
+}
+
+/* The trials below run on the wheel's Open MPI, and say nothing of the site's. */
+static void check_sites_mpirun(struct doctor *doctor)
+{
+    char path[PATH_MAX], version[128];
+    struct error error;
+    const char *advice = "only MPI programs of your own need it";
+    if (find_mpirun(NULL, path, sizeof path, &error) != ONWARD_OK) {
+        const char *named = getenv("ONWARD_MPIRUN");
+        doctor_check(doctor, "site MPI", false, false, advice, "%.200s",
+                     named && *named ? error.text : "there is no mpirun in PATH");
+        return;
+    }
+    bool works = version_of(path, version, sizeof version);
+    doctor_check(doctor, "site MPI", false, works, advice, "%.100s, %.70s%s", path,
+                 works ? version : "which does not say its version",
+                 works ? ", for MPI programs of your own; not tried" : "");
+}
+
 bool doctor_check_mpirun(struct doctor *doctor)
 {
     struct error error;
     char version[128];
     const char *advice = "install Open MPI 5 (openmpi-bin), or name its mpirun in $ONWARD_MPIRUN";
-    if (find_mpirun(NULL, doctor->mpirun, sizeof doctor->mpirun, &error) != ONWARD_OK) {
-        doctor->mpirun[0] = '\0';
+    struct command_settings *command = &doctor->command;
+    *command =
+        (struct command_settings){.is_root = geteuid() == 0, .in_allocation = batch_now() != NULL};
+    if (mpirun_choose(&doctor->mpirun, MPIRUN_FOR_MEMBERS, command, &error) != ONWARD_OK) {
         doctor_check(doctor, "mpirun", true, false, advice, "%.200s", error.text);
         return false;
     }
-    bool works = version_of(doctor->mpirun, version, sizeof version);
-    doctor->dialect = dialect_ask(doctor->mpirun);
-    doctor_check(doctor, "mpirun", true, works && !doctor->dialect->is_hydra, advice, "%.120s, %s",
-                 doctor->mpirun, works ? version : "which does not say its version");
-    if (!doctor->dialect->has_fault_tolerance)
-        return !doctor->dialect->is_hydra;
-    char beside[PATH_MAX + 16]; /* An Open MPI outside of the system brings its own prterun. */
-    const char *slash = strrchr(doctor->mpirun, '/');
-    snprintf(beside, sizeof beside, "%.*sprterun", slash ? (int)(slash + 1 - doctor->mpirun) : 0,
-             doctor->mpirun);
-    works = version_of(access(beside, X_OK) == 0 ? beside : "prterun", version, sizeof version);
-    doctor_check(doctor, "prrte", false, works, "put prterun in PATH to see its version", "%s",
-                 works ? version : "prterun does not say its version");
+    bool works = version_of(command->mpirun, version, sizeof version);
+    bool is_of_wheel = command->dialect->is_of_wheel;
+    doctor_check(doctor, "mpirun", true, works, is_of_wheel ? "install the wheel again" : advice,
+                 "%.120s, %s", is_of_wheel ? "the wheel's own" : command->mpirun,
+                 works ? version : "which does not say its version");
+    if (is_of_wheel)
+        check_sites_mpirun(doctor);
+    else if (command->dialect->has_fault_tolerance)
+        check_prrte(doctor);
     return true;
-}
-
-/* Runs onward-probe on this machine. A NULL mode selects the trial of recovery. */
-static void run_here(const struct doctor *doctor, const char *mode, uint32_t ranks,
-                     struct captured_result *result, struct error *error)
-{
-    struct command_settings settings = {.mpirun = doctor->mpirun,
-                                        .dialect = doctor->dialect,
-                                        .is_root = geteuid() == 0,
-                                        .in_allocation = batch_now() != NULL};
-    mpi_probe_here(&settings, mode, ranks, result, error);
 }
 
 bool doctor_check_recovery(struct doctor *doctor)
@@ -72,12 +90,14 @@ bool doctor_check_recovery(struct doctor *doctor)
     result.output[0] = '\0';
     if (find_own("onward-probe", "ONWARD_PROBE", doctor->probe, sizeof doctor->probe, &error) ==
         ONWARD_OK)
-        run_here(doctor, NULL, RECOVERY_RANKS, &result, &error);
+        mpi_probe_here(&doctor->command, NULL, RECOVERY_RANKS, &result, &error);
     else
         doctor->probe[0] = '\0';
     if (!result.output[0]) {
-        doctor_check(doctor, "start", true, false, "see that `mpirun -n 3 true' works", "%.220s",
-                     error.text);
+        doctor_check(doctor, "start", true, false,
+                     doctor->command.dialect->is_of_wheel ? "install the wheel again"
+                                                          : "see that `mpirun -n 3 true' works",
+                     "%.220s", error.text);
         return false;
     }
     bool has_ulfm = mpi_probe_says(result.output, "ulfm", detail, sizeof detail);
@@ -98,7 +118,7 @@ bool doctor_check_spawn(struct doctor *doctor)
     static struct captured_result result;
     struct error error = {.text = ""};
     char detail[160];
-    run_here(doctor, "spawn", SPAWN_RANKS, &result, &error);
+    mpi_probe_here(&doctor->command, "spawn", SPAWN_RANKS, &result, &error);
     bool spawns = mpi_probe_says(result.output, "spawn", detail, sizeof detail);
     const char *advice = "lost workers are replaced by spares (--spares), or at the next relaunch";
     if (!result.output[0])

@@ -170,9 +170,12 @@ static void check_network(struct doctor *doctor)
 {
     char devices[160];
     network_find("/sys/class", devices, sizeof devices);
-    const char *way = network_text(devices, doctor->mpirun, !doctor->recovers);
+    const char *way = network_text(devices, &doctor->command, !doctor->recovers);
+    bool is_of_wheel = doctor->command.dialect && doctor->command.dialect->is_of_wheel;
     bool is_used = !*devices || strncmp(way, "TCP", 3) != 0;
-    doctor_check(doctor, "network", false, is_used, "--recovery restart lets MPI use the fast one",
+    doctor_check(doctor, "network", false, is_used,
+                 is_of_wheel ? "NCCL and your own MPI programs use it all the same"
+                             : "--recovery restart lets MPI use the fast one",
                  "%s%smessages between hosts go over %s", devices, *devices ? "; " : "", way);
 }
 

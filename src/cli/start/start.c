@@ -32,6 +32,7 @@
 #include "launch/job_step/step_environment.h"
 #include "launch/plain/plain.h"
 #include "launch/programs/find.h"
+#include "launch/programs/library_use.h"
 #include "launch/programs/python_use.h"
 #include "launch/supervise/supervise.h"
 #include "launch/task/notify.h"
@@ -44,7 +45,8 @@ enum { MAX_STALE_REQUESTS = 1000 };
 
 /* The programs that a start needs, and the values taken from the batch job. */
 struct start_paths {
-    char mpirun[PATH_MAX], helper[PATH_MAX]; /* helper is onward-host */
+    struct mpirun_choice mpirun;
+    char helper[PATH_MAX];                   /* onward-host */
     char parent[PATH_MAX], keeper[PATH_MAX]; /* parent is onward-rank */
     char relay[PATH_MAX];                    /* "" unless the program is resident */
     char *hosts, *agent;                     /* from the batch job, or NULL */
@@ -129,8 +131,8 @@ int start_open_places(struct places *places, const struct task_record *record, c
 }
 
 static int open_allotment(const struct launch_options *options, const struct task_record *record,
-                          const char *base, const struct start_paths *paths,
-                          struct allotment *allotment, struct error *error)
+                          const char *base, struct start_paths *paths, struct allotment *allotment,
+                          struct error *error)
 {
     char workers[16]; /* task.yaml has no number if the hosts' slots decide it. */
     snprintf(workers, sizeof workers, "%u", record->workers);
@@ -138,6 +140,7 @@ static int open_allotment(const struct launch_options *options, const struct tas
         return error_set(error, ONWARD_ERR_MEMORY, "no memory for the programs' environment");
     *allotment = (struct allotment){
         .command = paths->command,
+        .choice = &paths->mpirun,
         .member_count = record->workers + record->spares,
         .spare_count = record->spares,
         .most_members =
@@ -147,8 +150,9 @@ static int open_allotment(const struct launch_options *options, const struct tas
         .core_count = core_sets_count_cores(),
         .detect_s = options->supervise.detect_s,
     };
-    if (*record->hosts)
-        command_keepalive_prefix(paths->mpirun, allotment->keepalive, sizeof allotment->keepalive);
+    if (*record->hosts && !paths->command.dialect->keepalive)
+        command_keepalive_prefix(paths->mpirun.path, allotment->keepalive,
+                                 sizeof allotment->keepalive);
     int code = start_open_places(&allotment->places, record, base, paths->keeper, error);
     allotment->places.program = paths->helper;
     allotment->places.reaches_own_host = getenv(LINK_STEP_OPTIONS) && batch_reaches(record->agent);
@@ -172,7 +176,7 @@ static void describe(const struct task_record *record, const struct rundir *rund
         return;
     network_find("/sys/class", devices, sizeof devices);
     snprintf(line + used, line_bytes - (size_t)used, ", messages over %s",
-             network_text(devices, command->mpirun, !command_recovers_in_place(command)));
+             network_text(devices, command, !command_recovers_in_place(command)));
 }
 
 static const char *or_empty(const char *text)
@@ -357,6 +361,9 @@ static int start_program(const struct launch_options *options, struct task_recor
         code = rundir_base(options->directory, base, sizeof base, &error);
     if (code == ONWARD_OK)
         code = open_allotment(options, record, base, paths, &allotment, &error);
+    if (code == ONWARD_OK && paths->command.dialect->is_of_wheel && !*paths->relay &&
+        !library_of_own_mpi_is_used(path))
+        code = allot_leave_wheel(&allotment, &error);
     if (code == ONWARD_OK && !allotment.command.is_plain) {
         code = find_own("onward-rank", "ONWARD_RANK_PROGRAM", paths->parent, sizeof paths->parent,
                         &error);
@@ -445,24 +452,16 @@ static int take_allocation(const struct launch_options *options, struct task_rec
 static int choose_mpirun(const struct launch_options *options, const struct task_record *record,
                          struct start_paths *paths, struct error *error)
 {
-    int code = find_mpirun(options->mpirun, paths->mpirun, sizeof paths->mpirun, error);
-    if (code != ONWARD_OK)
-        return code;
+    bool is_plain = !strcmp(record->program, "plain");
+    paths->mpirun.given = options->mpirun;
     paths->command = (struct command_settings){
-        .mpirun = paths->mpirun,
-        .dialect = dialect_ask(paths->mpirun),
         .is_root = geteuid() == 0,
-        .is_plain = !strcmp(record->program, "plain"),
+        .is_plain = is_plain,
         .restarts =
             start_is_world(record) || (record->recovery && !strcmp(record->recovery, "restart")),
         .in_allocation = batch_now() != NULL};
-    if (paths->command.dialect->is_hydra && !paths->command.is_plain)
-        return error_set(
-            error, ONWARD_ERR_INPUT,
-            "%s is of MPICH or Intel MPI, and onward's own programs need Open MPI: name its mpirun "
-            "with --mpirun",
-            paths->mpirun);
-    return ONWARD_OK;
+    return mpirun_choose(&paths->mpirun, is_plain ? MPIRUN_FOR_USERS_PROGRAM : MPIRUN_FOR_MEMBERS,
+                         &paths->command, error);
 }
 
 /* Determines the task's hosts and its number of workers. */

@@ -5,6 +5,7 @@
 
 #include "base/match.h"
 #include "host/runner/runner.h"
+#include "host/setup/own_mpi.h"
 
 /* MPI's variables are removed, or an MPI program among the commands would act as the worker. Of
  * onward's variables, only those that identify the task's processes stay. */
@@ -50,9 +51,11 @@ char **runner_environment(char *const *own, size_t own_count)
     char **environment = malloc(most * sizeof *environment + strlen(users ? users : "") + 1);
     if (!environment)
         return NULL;
-    for (size_t i = 0; i < count; i++)
-        if (is_handed_on(environ[i]) && !is_replaced(environ[i], own, own_count))
-            environment[kept++] = environ[i];
+    for (size_t i = 0; i < count; i++) {
+        char *pair = own_mpi_leave(environ[i]);
+        if (pair && is_handed_on(pair) && !is_replaced(pair, own, own_count))
+            environment[kept++] = pair;
+    }
     /* The text is stored after the pointers, so that one free() is enough. */
     kept += add_users(strcpy((char *)(environment + most), users ? users : ""), environment + kept);
     for (size_t i = 0; i < own_count; i++)

@@ -160,6 +160,18 @@ int allot_command(struct allotment *allotment, int64_t incarnation, struct error
     return code;
 }
 
+int allot_leave_wheel(struct allotment *allotment, struct error *error)
+{
+    struct command_settings *command = &allotment->command;
+    if (!command->dialect || !command->dialect->is_of_wheel)
+        return ONWARD_OK;
+    int code = mpirun_choose(allotment->choice, MPIRUN_FOR_USERS_PROGRAM, command, error);
+    if (code == ONWARD_OK && !allotment->places.is_alone)
+        command_keepalive_prefix(command->mpirun, allotment->keepalive,
+                                 sizeof allotment->keepalive);
+    return code;
+}
+
 void allot_clear(struct allotment *allotment)
 {
     session_remove(&allotment->session);

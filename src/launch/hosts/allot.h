@@ -3,7 +3,7 @@
 #define LAUNCH_ALLOT_H
 
 #include "host/session.h"
-#include "launch/hosts/command.h"
+#include "launch/hosts/mpirun_choice.h"
 #include "launch/hosts/places.h"
 
 struct first_versions;
@@ -12,6 +12,7 @@ struct allotment {
     struct first_versions *versions; /* of the command's files, or NULL */
     struct places places;
     struct command_settings command; /* allot_command() supplies rank_count, core_count and over. */
+    struct mpirun_choice *choice;    /* holds the path of the command's mpirun */
     uint32_t member_count;           /* workers and spares that were asked for */
     uint32_t spare_count;            /* the spares among member_count */
     uint32_t most_members;           /* the limit of member_count when hosts are added */
@@ -30,6 +31,9 @@ struct allotment {
 /* Builds argv for the places that have a share. Exports the usable hosts as ONWARD_HOSTS, their own
  * names as ONWARD_HOST_NAMES, and the drained hosts as ONWARD_DRAINED_HOSTS. */
 int allot_command(struct allotment *allotment, int64_t incarnation, struct error *error);
+
+/* Changes from a wheel's mpirun to the site's, because the user's program is to run below it. */
+int allot_leave_wheel(struct allotment *allotment, struct error *error);
 
 void allot_clear(struct allotment *allotment);
 

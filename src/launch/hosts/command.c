@@ -1,8 +1,8 @@
 /* command.c - the command line of mpirun, on one host or over several.
  *
  * Fault tolerance has to be asked for. Only the point-to-point layer ob1 has it. Of the collective
- * components hcoll, portals4 and cuda (accelerator in Open MPI 6) have none, and han can deadlock
- * after a loss.
+ * components hcoll, ucc, portals4 and cuda (accelerator in Open MPI 6) have none, and han can
+ * deadlock after a loss.
  *
  * Waiting ranks yield their core, even if each has its own. Otherwise hidden competition (another
  * task, a container's limit, threads) would cost a scheduler tick per message, or 0.2 s per start.
@@ -137,7 +137,7 @@ static void add_keepalive(struct list *list, const struct command_hosts *over)
 
 /* Escapes a path for use between single quotes, and returns the result. PRRTE splits the daemon
  * command at blanks and rejoins it for the remote shell. Empty quotes keep two blanks apart. */
-static const char *escape_path(struct list *list, const char *path)
+static char *escape_path(struct list *list, const char *path)
 {
     char *begin = list->text, *end = begin;
     for (; *path; path++) {
@@ -176,6 +176,13 @@ static void add_daemon(struct list *list, const struct command_settings *setting
     const struct command_hosts *over = settings->over;
     char quick[128];
     const char *base = escape_path(list, over->base);
+    const char *daemon = list->dialect->daemon, *quote = "", *folder = "";
+    if (list->dialect->is_of_wheel) { /* The PATH has the site's daemon, or none. */
+        char *mpirun = escape_path(list, settings->mpirun);
+        strrchr(mpirun, '/')[1] = '\0';
+        folder = mpirun;
+        quote = "'";
+    }
     struct words words = words_start(quick, sizeof quick);
     for (int i = 0; i < QUICK_START_COUNT; i++)
         if (quick_variable(settings, i))
@@ -183,9 +190,9 @@ static void add_daemon(struct list *list, const struct command_settings *setting
     add(list, list->dialect->parameter);
     add(list, list->dialect->daemon_command);
     /* A shell would unblock SIGTERM for its child. */
-    add_text(list, "%senv ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s %s",
+    add_text(list, "%senv ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s %s%s%s%s",
              getenv(SHIELD_VARIABLE) ? "exec " : "", over->task, base, (long long)over->incarnation,
-             quick, list->dialect->daemon);
+             quick, quote, folder, daemon, quote);
 }
 
 /* Open MPI refuses a choice of interfaces beside the user's exclusion. */
@@ -289,8 +296,8 @@ static size_t text_room(const struct command_settings *settings)
     size_t bytes = TEXT_BYTES + (settings->session ? strlen(settings->session) : 0);
     if (!settings->over)
         return bytes;
-    /* add_daemon() stores the escaped path twice. */
-    bytes += 2 * ESCAPE_BYTES * strlen(settings->over->base);
+    /* add_daemon() stores each escaped path twice. */
+    bytes += 2 * ESCAPE_BYTES * (strlen(settings->over->base) + strlen(settings->mpirun));
     return bytes + strlen(settings->over->agent) + strlen(settings->over->subnets) +
            settings->over->hosts->count * (HOSTS_NAME_BYTES + 16);
 }

@@ -12,7 +12,7 @@
 enum { COMMAND_PREFIX_BYTES = 64 };
 
 /* The collective components that survive a loss. */
-#define COMMAND_SAFE_COLLECTIVES "^han,hcoll,cuda,accelerator,portals4"
+#define COMMAND_SAFE_COLLECTIVES "^han,hcoll,cuda,accelerator,portals4,ucc"
 
 enum binding {
     BINDING_NONE,    /* mpirun binds no rank; onward-rank may. */

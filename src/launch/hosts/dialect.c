@@ -46,6 +46,15 @@ static const struct dialect *newer_prrte(bool is_open_mpi_6)
     return &newer;
 }
 
+const struct dialect *dialect_of_wheel(void)
+{
+    static struct dialect own;
+    own = dialect_prrte;
+    own.is_of_wheel = true;
+    own.keepalive = "oob_tcp";
+    return &own;
+}
+
 static long major_version(const char *output, const char *label)
 {
     const char *found = strstr(output, label);

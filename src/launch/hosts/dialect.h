@@ -9,6 +9,7 @@ struct dialect {
     bool has_fault_tolerance; /* mpirun accepts --with-ft. */
     bool may_outlive_hosts;   /* mpirun may survive a silent host, so waiting can pay. */
     bool may_fail_to_spawn;   /* Spawns may fail under fault tolerance; a probe decides. */
+    bool is_of_wheel;         /* It knows only TCP, and its daemon lies beside it. */
     bool is_hydra;            /* MPICH and its derivatives have none of the parameters below. */
     const char
         *parameter;      /* the option that sets a parameter of the program that starts processes */
@@ -22,6 +23,9 @@ struct dialect {
 
 /* The mpirun of Open MPI 5. */
 extern const struct dialect dialect_prrte;
+
+/* The mpirun that a wheel brings along (mpirun_choice.h). */
+const struct dialect *dialect_of_wheel(void);
 
 /* Asks the mpirun at path for its version. Returns dialect_prrte if it does not answer. */
 const struct dialect *dialect_ask(const char *path);

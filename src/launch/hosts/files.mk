@@ -20,6 +20,8 @@ liblaunch_la_SOURCES += \
 	src/launch/hosts/link.h \
 	src/launch/hosts/mpi_probe.c \
 	src/launch/hosts/mpi_probe.h \
+	src/launch/hosts/mpirun_choice.c \
+	src/launch/hosts/mpirun_choice.h \
 	src/launch/hosts/network.c \
 	src/launch/hosts/network.h \
 	src/launch/hosts/places.c \

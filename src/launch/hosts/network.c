@@ -49,12 +49,15 @@ static bool network_survives(const char *devices, const char *mpirun)
     return (strstr(devices, "mlx5_0") || strstr(devices, "mlx4_0")) && has_uct(mpirun);
 }
 
-const char *network_text(const char *devices, const char *mpirun, bool restarts)
+const char *network_text(const char *devices, const struct command_settings *command, bool restarts)
 {
     if (!*devices)
         return "TCP";
+    if (command->dialect && command->dialect->is_of_wheel)
+        return "TCP, because the wheel's Open MPI has no drivers for the fast network";
     if (restarts)
         return "the fast network that MPI chooses";
-    return network_survives(devices, mpirun) ? "InfiniBand"
-                                             : "TCP, not the fast network (see --recovery)";
+    return network_survives(devices, command->mpirun)
+               ? "InfiniBand"
+               : "TCP, not the fast network (see --recovery)";
 }

@@ -156,6 +156,13 @@ bool find_page(const char *page, char *path, size_t path_bytes)
            found_page(ONWARD_MANDIR "/man1", page, path, path_bytes);
 }
 
+bool find_own_mpirun(char *path, size_t path_bytes)
+{
+    char installed[PATH_MAX], real[PATH_MAX];
+    return find_installed(ONWARD_LIBDIR "/onward/mpi/bin", installed, sizeof installed) &&
+           realpath(installed, real) && found_in(real, strlen(real), "mpirun", path, path_bytes);
+}
+
 int find_mpirun(const char *given, char *path, size_t path_bytes, struct error *error)
 {
     const char *variable = getenv("ONWARD_MPIRUN");

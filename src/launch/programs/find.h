@@ -30,7 +30,11 @@ bool find_page(const char *page, char *path, size_t path_bytes);
 /* Checks that the program of an agent command, such as `ssh -q', exists. */
 int find_agent(const char *agent, struct error *error);
 
-/* mpirun: `given` if not NULL, else $ONWARD_MPIRUN, else the one of the build, else in PATH. */
+/* Finds the mpirun that a wheel brings along for onward's own members. */
+bool find_own_mpirun(char *path, size_t path_bytes);
+
+/* The site's mpirun: `given` if not NULL, else $ONWARD_MPIRUN, else the one of the build, else in
+ * PATH. */
 int find_mpirun(const char *given, char *path, size_t path_bytes, struct error *error);
 
 #endif

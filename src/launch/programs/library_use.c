@@ -119,17 +119,33 @@ bool library_is_users(const char *path)
            stat(path, &status) == 0 && status.st_uid == geteuid();
 }
 
-static void find_mpi(void *is_found, const char *name, const char *path)
+struct search {
+    const char *beginning;
+    bool is_found;
+};
+
+static void compare(void *context, const char *name, const char *path)
 {
+    struct search *search = context;
     (void)path;
-    *(bool *)is_found |= begins_with(name, "libmpi");
+    search->is_found |= begins_with(name, search->beginning);
+}
+
+static bool loads(const char *path, const char *beginning)
+{
+    struct search search = {.beginning = beginning};
+    library_visit(path, NULL, compare, &search);
+    return search.is_found;
 }
 
 bool library_of_mpi_is_used(const char *path)
 {
-    bool is_found = false;
-    library_visit(path, NULL, find_mpi, &is_found);
-    return is_found;
+    return loads(path, "libmpi");
+}
+
+bool library_of_own_mpi_is_used(const char *path)
+{
+    return loads(path, "libmpi-onward.so");
 }
 
 bool library_is_used(const char *path)

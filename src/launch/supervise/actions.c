@@ -153,6 +153,10 @@ static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnat
                   struct error *error)
 {
     struct allotment *allotment = s->task.settings->allotment;
+    bool has_left_relays =
+        s->task.settings->residents.relay && !s->task.supervisor.policy.is_resident;
+    if (has_left_relays && allot_leave_wheel(allotment, error) != ONWARD_OK)
+        return error->code;
     struct command_settings command = allotment->command;
     uint32_t member_count = allotment->member_count;
     take_plan(s);

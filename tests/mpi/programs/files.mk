@@ -27,7 +27,7 @@ dist_noinst_DATA = tests/data/released/1/onward.h tests/data/released/1/power.c 
 	tests/data/released/4/onward_world.h tests/data/released/4/walkers.c \
 	tests/data/released/4/power.c tests/data/released/4/power.h
 # Programs that use the library wrongly.
-noinst_PROGRAMS = mistaken
+noinst_PROGRAMS += mistaken
 mistaken_CPPFLAGS = $(trial_CPPFLAGS)
 mistaken_LDADD = $(trial_LDADD)
 mistaken_SOURCES = tests/mpi/programs/mistaken.c

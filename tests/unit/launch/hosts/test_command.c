@@ -22,7 +22,7 @@ static void build(const struct command_settings *settings, char *text, size_t te
 }
 
 #define COMMON                                                                                     \
-    "--with-ft ulfm --mca pml ob1 --mca coll ^han,hcoll,cuda,accelerator,portals4 --mca "          \
+    "--with-ft ulfm --mca pml ob1 --mca coll ^han,hcoll,cuda,accelerator,portals4,ucc --mca "      \
     "async_mpi_finalize 1 "                                                                        \
     "--prtemca state_base_recoverable 1 --bind-to none "                                           \
     "--map-by :OVERSUBSCRIBE --mca btl_tcp_if_include lo"
@@ -120,7 +120,7 @@ START_TEST(builds_the_command_over_hosts)
     build(&settings, text, sizeof text);
     ck_assert_str_eq(
         text, "/m -n 5 --with-ft ulfm --mca pml ob1 --mca coll "
-              "^han,hcoll,cuda,accelerator,portals4 --mca "
+              "^han,hcoll,cuda,accelerator,portals4,ucc --mca "
               "async_mpi_finalize 1 "
               "--prtemca state_base_recoverable 1 "
               "--bind-to none --host n0:4,n1:1 --map-by slot:OVERSUBSCRIBE --mca "
@@ -136,6 +136,11 @@ START_TEST(builds_the_command_over_hosts)
     ck_assert_ptr_null(strstr(text, "btl_tcp_if_include"));
     ck_assert_ptr_null(strstr(text, "keepalive"));
     ck_assert_ptr_nonnull(strstr(text, " 'ONWARD_DIR=/it'\\''s '' a' "));
+    settings.mpirun = "/my wheel/bin/mpirun";
+    settings.dialect = dialect_of_wheel();
+    build(&settings, text, sizeof text);
+    ck_assert_ptr_nonnull(strstr(text, " ONWARD_INCARNATION=3 '/my wheel/bin/prted' "));
+    ck_assert_ptr_nonnull(strstr(text, " oob_tcp_keepalive_time 2 "));
     hosts_clear(&hosts);
 }
 END_TEST

@@ -45,9 +45,13 @@ START_TEST(names_the_network)
     ck_assert_str_eq(devices, hosts[_i].devices);
     write_ompi_info(root, hosts[_i].component);
     snprintf(path, sizeof path, "%s/mpirun", root);
-    ck_assert_str_eq(network_text(devices, path, false), hosts[_i].in_place);
-    ck_assert_str_eq(network_text(devices, path, true),
+    struct command_settings command = {.mpirun = path};
+    ck_assert_str_eq(network_text(devices, &command, false), hosts[_i].in_place);
+    ck_assert_str_eq(network_text(devices, &command, true),
                      *devices ? "the fast network that MPI chooses" : "TCP");
+    command.dialect = dialect_of_wheel();
+    ck_assert_int_eq(strncmp(network_text(devices, &command, true), "TCP", 3), 0);
+    ck_assert_int_eq(strncmp(network_text(devices, &command, false), "TCP", 3), 0);
     snprintf(path, sizeof path, "rm -r %s", root);
     ck_assert_int_eq(system(path), 0);
 }

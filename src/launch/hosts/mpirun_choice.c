@@ -1,0 +1,33 @@
+/* mpirun_choice.c - see mpirun_choice.h. */
+#include "launch/hosts/mpirun_choice.h"
+
+#include <stdlib.h>
+
+#include "launch/programs/find.h"
+
+int mpirun_choose(struct mpirun_choice *choice, enum mpirun_user user,
+                  struct command_settings *command, struct error *error)
+{
+    bool has_own = find_own_mpirun(choice->path, sizeof choice->path);
+    command->mpirun = choice->path;
+    if (has_own && user == MPIRUN_FOR_MEMBERS) {
+        command->dialect = dialect_of_wheel();
+        return ONWARD_OK;
+    }
+    const char *variable = getenv("ONWARD_MPIRUN");
+    bool is_named = choice->given || (variable && *variable);
+    int code = find_mpirun(choice->given, choice->path, sizeof choice->path, error);
+    if (code != ONWARD_OK && has_own && !is_named)
+        return error_set(error, code,
+                         "the command runs as an MPI program, which needs the site's MPI: expected "
+                         "its mpirun in PATH, as after `module load openmpi', or in --mpirun");
+    if (code != ONWARD_OK)
+        return code;
+    command->dialect = dialect_ask(choice->path);
+    if (command->dialect->is_hydra && !command->is_plain)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "%s is of MPICH or Intel MPI, and onward's own programs need Open MPI: "
+                         "name its mpirun with --mpirun",
+                         choice->path);
+    return ONWARD_OK;
+}
