@@ -131,7 +131,7 @@ static void compare(void *context, const char *name, const char *path)
     search->is_found |= begins_with(name, search->beginning);
 }
 
-static bool loads(const char *path, const char *beginning)
+static bool loads_one_like(const char *path, const char *beginning)
 {
     struct search search = {.beginning = beginning};
     library_visit(path, NULL, compare, &search);
@@ -140,12 +140,12 @@ static bool loads(const char *path, const char *beginning)
 
 bool library_of_mpi_is_used(const char *path)
 {
-    return loads(path, "libmpi");
+    return loads_one_like(path, "libmpi");
 }
 
 bool library_of_own_mpi_is_used(const char *path)
 {
-    return loads(path, "libmpi-onward.so");
+    return loads_one_like(path, "libmpi-onward.so");
 }
 
 bool library_is_used(const char *path)
