@@ -131,7 +131,8 @@ class Task:
 
     def _serve(self, connection, memory, saves, stop):
         outcome = types.SimpleNamespace(steps=[], warnings=[], unsaved=[], difference=None, restart=None,
-                                        is_proof=False, failure=None, is_verified=False)
+                                        is_proof=False, failure=None, is_verified=False,
+                                        lacks_witness=False)
         for data in iter(lambda: connection.recv(4096), b""):
             (kind, code, step, _, _), text = HEAD.unpack_from(data), data[HEAD.size:].decode(errors="replace")
             if kind == member.STEP:
@@ -148,6 +149,8 @@ class Task:
                     connection.send(HEAD.pack(member.WITNESS, 0, step, 0, 0))
             elif kind == member.WITNESSED:
                 break
+            elif kind == member.ARRIVED:
+                outcome.lacks_witness = bool(code)
             elif kind == member.VERIFIED:
                 outcome.is_verified = True
             elif kind == member.FAILS:

@@ -69,7 +69,7 @@ def test_witness_steps_have_no_effect(task, stop):
     again = made.start(stop, never)
     assert (again.difference, again.warnings, again.result["value"]) == (None, [], expected["value"])
     assert [int(line.split()[6]) for line in made.text("work.out").splitlines()] == list(range(1, 37))
-    assert ("no witness step follows" in made.text("work.err")) == (stop == 36)
+    assert again.lacks_witness == (stop == 36)
 
 
 @pytest.mark.parametrize("shape, where, words", [("ordinary", "loss", "step 21: its loss"),

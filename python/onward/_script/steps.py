@@ -105,12 +105,10 @@ class Steps:
         self._start.arrive()
         self._start.trackers.arrive(self._rewound)
         self._collector.begin_step()
-        self._member.send(member.ARRIVED)
-        self._written.expect([step, self._history], self._sizes_after(step))
         following = self._journal.read(step + 1)
+        self._member.send(member.ARRIVED, code=int(not (following and following.history == self._history)))
+        self._written.expect([step, self._history], self._sizes_after(step))
         self._prepare_repeating()
-        if self._start.rank == 0 and not (following and following.history == self._history):
-            self._start.output.write(f"no witness step follows step {step}, so this restore is not checked")
 
     def end_training(self) -> None:
         """The script leaves the outermost loop that has had steps. Another training may follow."""

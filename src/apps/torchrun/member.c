@@ -179,7 +179,9 @@ static void look_at_end(struct member *member)
     if (result->signal == 0 && wait_s > 0)
         sleep_s(wait_s);
     char ended[32] = "";
-    if (result->signal == 0 || !member->process->is_of_step) /* Only a parent learns the signal. */
+    if (result->signal != 0 && member->process->is_of_step)
+        step_rank_name_end(&member->process->step, member->process->pid, ended, sizeof ended);
+    else
         notice_name_end(result->exit_status, result->signal, ended, sizeof ended);
     news_tell_end(member->ow, ended, result->signal == 0 ? member->error : "");
     if (result->signal == 0 &&
@@ -224,6 +226,8 @@ static void welcome(struct member *member)
     close(spill_fd);
     free(text);
     member->is_welcomed = true;
+    if (member->process->is_of_step)
+        step_rank_watch(&member->process->step, member->process->pid);
     /* `onward stacks` and the search for stopped processes look at this process. */
     atomic_store(&ow->marks.now.program, member->process->pid);
 }
@@ -340,6 +344,8 @@ static bool take_message(struct member *member)
     case SCRIPT_ARRIVED:
         member->has_arrived = true;
         copies_restart_clock(ow);
+        if (member->message.head.code == 1 && ow->role.rank == 0)
+            news_tell(ow, "remark", "this restore is not checked");
         return false;
     case SCRIPT_VERIFIED:
         member->is_verified = true;

@@ -25,7 +25,8 @@ enum script_message {
  struct script_target; two files: the snapshot, and the roles */
     SCRIPT_WITNESS, /* comes in place of that SCRIPT_GO: all ranks have their snapshot for a stop */
     /* From the script. */
-    SCRIPT_ARRIVED = 16, /* A restoring script has loaded its state. */
+    SCRIPT_ARRIVED = 16, /* A restoring script has loaded its state; code: 1 if no witness step
+ follows. */
     SCRIPT_STEP,         /* a: the step that is complete; b: a checksum of the place; code: 1 if the
                             script can save and waits for the answer; the loss as a double */
     SCRIPT_SAVED,        /* a: the step; b: the nanoseconds that it took; code: enum script_saved;

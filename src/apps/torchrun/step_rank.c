@@ -3,19 +3,28 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
+#include "base/beat.h"
+#include "base/clock.h"
 #include "base/job_step.h"
 #include "base/keeper_call.h"
+#include "base/process.h"
 #include "host/programs/wire.h"
 #include "store/io/file.h"
 
+enum { PIDFD_OPEN_CALL = 434, END_LOOKS = 10, END_LOOK_NS = 2000000 };
 enum { FILES_BLOB = 1 }; /* as in python/onward/_script/snapshot.py */
 
 bool step_rank_open(struct step_rank *step)
 {
     const char *number = getenv(JOB_STEP_NUMBER_VARIABLE);
-    *step = (struct step_rank){.number = number ? strtoll(number, NULL, 10) : 0, .ended_call = -1};
+    *step = (struct step_rank){
+        .number = number ? strtoll(number, NULL, 10) : 0, .ended_call = -1, .pidfd = -1};
     return number && getenv(JOB_STEP_ADDRESS_VARIABLE);
 }
 
@@ -40,8 +49,41 @@ void step_rank_take_end(struct step_rank *step)
     free(answer);
 }
 
+void step_rank_watch(struct step_rank *step, pid_t pid)
+{
+    step->pidfd = (int)syscall(PIDFD_OPEN_CALL, pid, 0);
+}
+
+/* Returns the wait status of a process that its parent has reaped, or 0. This is the PIDFD_GET_INFO
+ * of Linux 6.15, which older headers lack. */
+static int read_reaped_status(int pidfd)
+{
+    enum { WANTS_EXIT = 1 << 3 };
+    struct {
+        uint64_t mask, cgroup;
+        uint32_t ids[11];
+        int32_t status;
+    } info = {.mask = WANTS_EXIT};
+    return ioctl(pidfd, _IOWR(0xFF, 11, info), &info) == 0 && (info.mask & WANTS_EXIT) ? info.status
+                                                                                       : 0;
+}
+
+/* The rank closes its socket as it exits. /proc has its signal until its parent has reaped it. */
+void step_rank_name_end(const struct step_rank *step, pid_t pid, char *text, size_t text_bytes)
+{
+    int status = process_killed_status(pid);
+    for (int look = 0; status == 0 && look < END_LOOKS; look++)
+        if ((status = read_reaped_status(step->pidfd)) == 0)
+            sleep_ns(END_LOOK_NS);
+    text[0] = '\0';
+    if (status != 0)
+        notice_name_end(WEXITSTATUS(status), WIFSIGNALED(status) ? WTERMSIG(status) : 0, text,
+                        text_bytes);
+}
+
 void step_rank_close(struct step_rank *step)
 {
+    wire_close(&step->pidfd);
     keeper_call_end(&step->ended_call);
 }
 

@@ -6,12 +6,14 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "base/error.h"
 #include "store/checkpoint/script_part.h"
 
 struct step_rank {
     int64_t number; /* of the job step; 0: too few nodes are left for one */
+    int pidfd;      /* of the rank, or -1 */
     int ended_call; /* waits for the step's end; -1: none */
     bool has_step_ended;
 };
@@ -22,6 +24,11 @@ bool step_rank_open(struct step_rank *step);
 int step_rank_listen(struct step_rank *step, int rank, int *listener, struct error *error);
 /* Call this when ended_call is readable. */
 void step_rank_take_end(struct step_rank *step);
+/* Call this once the rank has connected. Only its parent is told how it ends. */
+void step_rank_watch(struct step_rank *step, pid_t pid);
+/* Names the end of a rank that has vanished, as in "SIGSEGV". The text is "" if Linux does not
+ * tell. */
+void step_rank_name_end(const struct step_rank *step, pid_t pid, char *text, size_t text_bytes);
 void step_rank_close(struct step_rank *step);
 
 /* Gives rank 0 this rank's record of its files, which is empty without a part. Rank 0 puts the

@@ -119,13 +119,16 @@ static void add_unsaved(const struct rundir *rundir, char *text, size_t text_byt
     json_decref(texts);
 }
 
+/* With fixed ranks each failure has had its line, so only a quarantine is repeated. */
 static void tell_suspects(const struct rundir *rundir, bool has_fixed_ranks)
 {
     char line[HEALTH_LINE_BYTES], text[PROGRESS_LINE_BYTES];
     json_t *suspects = health_record_load(rundir_path(rundir));
     for (size_t i = 0; i < json_array_size(suspects); i++)
-        say("%s", progress_reason(health_record_describe(json_array_get(suspects, i), line), "",
-                                  has_fixed_ranks, text));
+        if (!has_fixed_ranks ||
+            json_is_true(json_object_get(json_array_get(suspects, i), "quarantined")))
+            say("%s", progress_reason(health_record_describe(json_array_get(suspects, i), line), "",
+                                      has_fixed_ranks, text));
     json_decref(suspects);
 }
 

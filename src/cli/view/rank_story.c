@@ -53,11 +53,12 @@ static void tell_failure(struct rank_story *story, const char *pause)
         return;
     if (story->start.is_known)
         add_start(&words, &story->start, pause, true);
-    tell(story, false, "onward: %s; %s%s", story->failure,
+    tell(story, false, "onward: %s; %s%s%s", story->failure,
          pause                   ? "going on from"
          : story->start.is_known ? "going back to"
                                  : "starting again",
-         start);
+         start, story->remarks);
+    story->remarks[0] = '\0';
     story->phase = RANK_STORY_TOLD;
 }
 
@@ -128,13 +129,24 @@ static void note_start(struct rank_story *story, const json_t *event, double now
     story->has_told_start = true;
 }
 
+static void add_remark(struct rank_story *story, const char *text)
+{
+    static const char own[] = "onward: ";
+    struct words words = {story->remarks, strlen(story->remarks), sizeof story->remarks};
+    text += begins_with(text, own) ? strlen(own) : 0;
+    if (!strstr(story->remarks, text))
+        words_add(&words, "; %s", text);
+}
+
 static void tell_text(struct rank_story *story, const char *text, bool is_warning)
 {
     char reworded[RANK_STORY_LINE_BYTES];
     enum rank_words_use use = rank_words(text, reworded, sizeof reworded);
     if (use == RANK_WORDS_WAIT)
         tell_failure(story, NULL);
-    if (use != RANK_WORDS_LOG_ONLY)
+    if (use == RANK_WORDS_REMARK && story->phase == RANK_STORY_UNTOLD)
+        add_remark(story, reworded);
+    else if (use != RANK_WORDS_LOG_ONLY)
         tell(story, true, "%s%s",
              use == RANK_WORDS_NEWS ? "onward: "
              : is_warning           ? "warning: "

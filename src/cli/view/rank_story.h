@@ -25,6 +25,7 @@ struct rank_story {
         RANK_STORY_TOLD    /* The user has, and waits to hear that they are back. */
     } phase;
     char failure[FAILURE_BYTES];
+    char remarks[FAILURE_BYTES]; /* for the end of its line, each behind "; " */
     double failed_s;
     struct rank_story_start { /* the newest start of the ranks */
         bool is_known;        /* false from a failure to the next start */

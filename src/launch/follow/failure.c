@@ -10,8 +10,6 @@
 
 enum { MOST_NAMED = 4, RANGE_BYTES = 48 };
 
-static const char unexplained[] = "was killed or crashed";
-
 static bool is_crash(const char *ended)
 {
     static const char *const signals[] = {"SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", NULL};
@@ -30,7 +28,7 @@ void failure_how(const char *ended, const char *error, char *text, size_t text_b
     else if (*ended)
         snprintf(text, text_bytes, "%s (%s)", is_crash(ended) ? "crashed" : "was killed", ended);
     else
-        snprintf(text, text_bytes, "%s", unexplained);
+        snprintf(text, text_bytes, "was killed or crashed");
 }
 
 void failure_add_end(json_t *ends, int64_t rank, const char *host, const char *how)
@@ -104,8 +102,7 @@ static void add_hosts(struct words *words, const json_t *hosts)
     add_list(words, hosts);
 }
 
-/* A site's launcher kills all ranks when one dies, so an unexplained end names the first of them.
- */
+/* A site's launcher may kill all ranks when one dies, so the text says which was killed first. */
 void failure_of_ranks(const json_t *ends, char *text, size_t text_bytes)
 {
     struct words words = words_start(text, text_bytes);
@@ -132,7 +129,7 @@ void failure_of_ranks(const json_t *ends, char *text, size_t text_bytes)
               : are_several ? "were "
                             : "was ",
               how + (was ? strlen("was ") : 0));
-    if (are_several && !strcmp(how, unexplained))
+    if (are_several && was)
         words_add(&words, ", rank %lld first", first);
     json_decref(ranks);
     json_decref(hosts);
@@ -155,8 +152,9 @@ void failure_of_hosts(const json_t *hosts, char *text, size_t text_bytes)
         words_add(&words, " with ");
         add_ranks(&words, ranks);
     }
-    if (*reason)
-        words_add(&words, " (%s)", reason);
+    bool lacks_subject = begins_with(reason, "does ") || begins_with(reason, "cannot ");
+    if (*reason && strcmp(reason, "was lost") != 0)
+        words_add(&words, " (%s%s)", lacks_subject ? "it " : "", reason);
     json_decref(ranks);
     json_decref(names);
 }

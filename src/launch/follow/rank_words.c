@@ -63,9 +63,16 @@ static const struct phrase {
     {"room for fewer workers than the minimum of %u (--min)", "no room for $1 ranks", 0},
     {"from the next start of mpirun on; until then its members stay, unless they are drained",
      "from the next restart on; until then its ranks stay, unless it is drained", 0},
+    {"too few hosts are left for the ranks: the task saves step %lld, and waits 0 s for another "
+     "host (--wait)",
+     "no spare host is left, so the task saves step $1 and stops. A spare would keep it going",
+     RANK_WORDS_WAIT},
     {"too few hosts are left for the ranks: the task saves", NULL, RANK_WORDS_WAIT},
     {"is quarantined after", NULL, RANK_WORDS_NEWS},
     {"was lost: the task goes on without it", NULL, RANK_WORDS_NEWS},
+    {"the line and its variables now name %s in the place of ", "the command now has $1 for ",
+     RANK_WORDS_REMARK},
+    {": what may be left of the task there was not ended", "", RANK_WORDS_LOG_ONLY},
     {"was given back to ", NULL, RANK_WORDS_NEWS},
 
     /* saved state */
@@ -77,6 +84,7 @@ static const struct phrase {
     {" complete steps are done again, from ", "", RANK_WORDS_LOG_ONLY},
     {"goes on from what its earlier run has stored in ", NULL, RANK_WORDS_NEWS},
     {" can be written again; for ", NULL, RANK_WORDS_NEWS},
+    {"this restore is not checked", NULL, RANK_WORDS_REMARK},
     {"so it begins anew", NULL, RANK_WORDS_NEWS},
 
     /* spawns, which never help fixed ranks */

@@ -12,6 +12,7 @@
 enum rank_words_use {
     RANK_WORDS_WARNING, /* The user can do something about it. */
     RANK_WORDS_NEWS,    /* The text asks for nothing, and is shown without the word "warning". */
+    RANK_WORDS_REMARK,  /* The text is about a restart, and joins the line of its failure. */
     RANK_WORDS_WAIT,    /* A warning that the task stands still for a long time. */
     RANK_WORDS_LOG_ONLY
 };

@@ -251,7 +251,7 @@ void job_step_take_tasks(struct job_step *step, uint32_t host, const json_t *mes
         layout->ranks[rank].position %= layout->node_count;
     const struct batch_system *batch = batch_now();
     if (step->start_count == 1 && layout->node_count < step->task->places->count && batch &&
-        batch->check_spare)
+        batch->check_spare && step->task->settings->succession.won.term == 0)
         batch->check_spare();
     note_nodes(step);
 }

@@ -77,6 +77,8 @@ json_t *script_news_take(struct script_news *news, struct task *task, const json
         return take_error(news, task, call);
     if (is_unsaved || !strcmp(what, "warning"))
         warn_once(news, task, text);
+    else if (!strcmp(what, "remark"))
+        task_say(task, "onward: %s", text);
     else if (!strcmp(what, "restart"))
         note_wish(news, WISH_RESTART, text);
     else if (!strcmp(what, "end"))

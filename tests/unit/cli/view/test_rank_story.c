@@ -66,6 +66,14 @@ static const struct {
       {13, WARNS("too few hosts are left for the ranks: the task saves")}},
      "13 onward: rank 1 died; going back to step 120, 0 steps lost\n"
      "13 ! warning: too few hosts are left for the ranks: the task saves\n"},
+    {{{11, FAILS(120)},
+      {12, START (2, 120, 0)},
+      {13, WARNS("this restore is not checked")},
+      {14, STEP(2, 121)},
+      {15, FAILS(121)}},
+     "14 onward: rank 1 died; going on from step 120 after 4.0 s, 0 steps lost; this restore is "
+     "not checked\n"
+     "15 onward: rank 1 died; starting again\n"},
     /* An earlier release has logged no words for the user. */
     {{{11, "{'event':'relaunch','cause':'the controller was silent for 60 s','step':120}"}},
      "11 onward: onward's own processes were silent for 60 s; starting again\n"},

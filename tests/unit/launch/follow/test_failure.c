@@ -29,7 +29,7 @@ static const struct {
     {{{1, "n1", "exit status 1", RAISES}, {1, "n1", "exit status 1", ""}, {0, "n0", "SIGABRT", ""}},
      "rank 1 on host n1 raised OSError in a.py:3"},
     {{{3, "n1", "SIGKILL", ""}, {2, "n1", "SIGKILL", ""}},
-     "ranks 2 and 3 on host n1 were killed (SIGKILL)"},
+     "ranks 2 and 3 on host n1 were killed (SIGKILL), rank 3 first"},
     {{{5, "b", "", ""}, {0, "a", "", ""}, {4, "b", "", ""}, {6, "b", "", ""}},
      "ranks 0 and 4-6 on hosts b and a were killed or crashed, rank 5 first"},
     {{{0, "a", "", RAISES},
@@ -57,7 +57,7 @@ END_TEST
 
 static const char *const losses[][2] = {
     {"[{\"host\":\"n1\",\"ranks\":[1],\"reason\":\"does not answer\"}]",
-     "host n1 was lost with rank 1 (does not answer)"},
+     "host n1 was lost with rank 1 (it does not answer)"},
     {"[{\"host\":\"n1\",\"ranks\":[]}]", "host n1 was lost"},
     {"[{\"host\":\"n2\",\"ranks\":[4,5]},{\"host\":\"n1\",\"ranks\":[2,3]}]",
      "hosts n2 and n1 were lost with ranks 2-5"},
