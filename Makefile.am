@@ -40,6 +40,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/channel.md doc/developers/channel.svg \
 	doc/developers/links.md \
 	doc/developers/loss.svg \
+	doc/developers/messages.md \
 	doc/developers/open-mpi.md \
 	doc/developers/packaging.md \
 	doc/developers/python.md \
@@ -65,6 +66,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/gpus.md \
 	doc/users/install.md \
 	doc/users/ladder.svg \
+	doc/users/messages.md \
 	doc/users/monitor.md \
 	doc/users/mpirun.md \
 	doc/users/older.md \
