@@ -59,6 +59,7 @@ lab_more_tests = \
 	tests/lab/lone_worker.lab \
 	tests/lab/lost_daemon.lab \
 	tests/lab/mpich.lab \
+	tests/lab/mpich_block.lab \
 	tests/lab/names.lab \
 	tests/lab/node_loss.lab \
 	tests/lab/odd_path.lab \
