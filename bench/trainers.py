@@ -1,4 +1,4 @@
-"""The speed of two loops and of both trainers on two workers, as a ratio to their own DDP under torchrun.
+"""The time of a step of two loops and of both trainers on two workers, divided by DDP's under torchrun.
 The two jobs take turns. Run it with a Python that has the trainers:
 
     python3 bench/trainers.py BUILD [network] [large] [lightning] [transformers]
@@ -62,9 +62,9 @@ def measure(build: str, trainer: str, stack: contextlib.ExitStack) -> str:
     for way in WAYS:
         ends = dict(next(iter(read(logs[way]).values())))
         times_s[way] = [jobs[way].own_seconds(ends[a], ends[b]) for a, b in zip(marks, marks[1:])]
-    ratios = [theirs / ours for theirs, ours in zip(times_s["torchrun"], times_s["onward"])]
+    ratios = [ours / theirs for theirs, ours in zip(times_s["torchrun"], times_s["onward"])]
     return (f"{trainer}: {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f}) times "
-            f"torchrun's {STRETCH_STEPS[trainer] / statistics.median(times_s['torchrun']):.3g} steps/s")
+            f"torchrun's {1000 * statistics.median(times_s['torchrun']) / STRETCH_STEPS[trainer]:.0f} ms a step")
 
 
 def main() -> None:
