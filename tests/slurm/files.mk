@@ -13,6 +13,7 @@ slurm_tests = \
 	tests/slurm/srun_nodes.slurm \
 	tests/slurm/srun_containers.slurm \
 	tests/slurm/srun_block.slurm \
+	tests/slurm/tutorial.slurm \
 	tests/slurm/script_grow.slurm \
 	tests/slurm/preempted_torch.slurm \
 	tests/slurm/grow_limit.slurm \

@@ -14,6 +14,14 @@ block() {
         END { if (!index(block, text)) exit 1; printf "%s", block }' "$pages/$1" ||
         fail "$1 does not show: $2"
 }
+# list_commands FOLDER <PAGE: each line behind a prompt goes into FOLDER/NN.command, and the output below it into NN.shown
+list_commands() {
+    mkdir "$1"
+    awk -v into="$1/" '
+        /^    \$ / { name = sprintf("%s%02d", into, ++count); print substr($0, 7) >(name ".command"); printf "" >(name ".shown"); next }
+        /^    / && name { print substr($0, 5) >(name ".shown"); next }
+        { name = "" }'
+}
 # type_in NAME: the commands of standard input, one after the other, each of which has to succeed
 type_in() {
     cat >"$1.sh"
