@@ -55,10 +55,12 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/supervisor-states.svg \
 	doc/developers/supervisor.md doc/developers/takeover.md doc/developers/jobs.md \
 	doc/developers/world.md \
+	doc/users/admin.md \
 	doc/users/adopt.md \
 	doc/users/bench.md \
 	doc/users/compatibility.md \
 	doc/users/data.md \
+	doc/users/edits.md \
 	doc/users/farm.md \
 	doc/users/files.md \
 	doc/users/glossary.md \
@@ -66,11 +68,13 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/gpus.md \
 	doc/users/install.md \
 	doc/users/ladder.svg \
+	doc/users/large.md \
 	doc/users/messages.md \
 	doc/users/monitor.md \
 	doc/users/mpirun.md \
 	doc/users/older.md \
 	doc/users/python.md \
+	doc/users/questions.md \
 	doc/users/recovery.md \
 	doc/users/report.png \
 	doc/users/scr-fenix.md \
