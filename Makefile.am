@@ -45,6 +45,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/packaging.md \
 	doc/developers/python.md \
 	doc/developers/ranks.md \
+	doc/developers/recipes.md \
 	doc/developers/scale.md \
 	doc/developers/scripts.md \
 	doc/developers/variables.md \
@@ -81,6 +82,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/security.md \
 	doc/users/sharded.md \
 	doc/users/slurm.md \
+	doc/users/recipes.md \
 	doc/users/srun.md \
 	doc/users/start.md \
 	doc/users/support.md \
@@ -93,6 +95,9 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/world.md
 
 dist_pkgdata_DATA = share/grafana-dashboard.json
+recipesdir = $(pkgdatadir)/recipes
+dist_recipes_DATA = share/recipes/cp2k.yaml share/recipes/espresso.yaml share/recipes/gromacs.yaml \
+	share/recipes/lammps.yaml share/recipes/openfoam.yaml
 slurmdir = $(pkgdatadir)/slurm
 dist_slurm_SCRIPTS = slurm/farm-array.sbatch slurm/farm.sbatch slurm/gang.sbatch slurm/run.sbatch \
 	slurm/plain.sbatch slurm/spares.sbatch slurm/train.sbatch

@@ -11,6 +11,7 @@ man_parts = \
 	man/part-name.man \
 	man/part-output.man \
 	man/part-plain.man \
+	man/part-recipe.man \
 	man/part-steps.man \
 	man/part-task.man \
 	man/part-torchrun.man \

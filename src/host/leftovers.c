@@ -166,6 +166,28 @@ void leftovers_signal(const struct leftover_choice *choice, int number)
     free(list);
 }
 
+/* libonward-entry never takes a queued signal for one of the batch system. */
+bool leftovers_signal_code(const struct leftover_choice *choice, const char *program, int number)
+{
+    pid_t *list;
+    struct process process;
+    int count = find(choice, &list), named = 0;
+    for (int i = 0; i < count; i++)
+        if (process_is_called(list[i], program))
+            list[named++] = list[i];
+    count = named > 0 ? named : count;
+    pid_t *parents = count > 0 ? calloc((size_t)count, sizeof *parents) : NULL;
+    for (int i = 0; parents && i < count; i++)
+        parents[i] = process_read(list[i], &process) ? process.parent : 0;
+    bool is_sent = false;
+    for (int i = 0; parents && i < count; i++)
+        if (!is_among(list[i], parents, count))
+            is_sent |= sigqueue(list[i], number, (union sigval){0}) == 0;
+    free(parents);
+    free(list);
+    return is_sent;
+}
+
 uint32_t leftovers_count_tasks(const struct leftover_choice *choice, const char *rank_variable,
                                uint32_t *task_count)
 {

@@ -34,6 +34,9 @@ int leftovers_kill(const struct leftover_choice *choice, double limit_s);
 void leftovers_signal_ranks(const struct leftover_choice *choice, int number);
 
 void leftovers_signal(const struct leftover_choice *choice, int number);
+/* Sends a signal to the matching processes of `program`, or to all if none has that name. A parent
+ * of such a process is a wrapper, and is spared. Returns whether any process has got the signal. */
+bool leftovers_signal_code(const struct leftover_choice *choice, const char *program, int number);
 
 /* Returns how many values `rank_variable` has among the matching processes. *task_count receives
  * the value of the choice's variable, or 0. */

@@ -16,6 +16,7 @@ include src/launch/lsf/files.mk
 include src/launch/detect/files.mk
 include src/launch/task/files.mk
 include src/launch/plain/files.mk
+include src/launch/recipe/files.mk
 include src/launch/job_step/files.mk
 include src/launch/pool/files.mk
 include src/launch/supervise/files.mk

@@ -3,6 +3,7 @@
 mpi_tests =
 include tests/mpi/torchrun/files.mk
 include tests/mpi/job_step/files.mk
+include tests/mpi/recipe/files.mk
 include tests/mpi/python/files.mk
 include tests/mpi/checkpoints/files.mk
 include tests/mpi/copies/files.mk

@@ -4,6 +4,7 @@
 slurm_quick_tests = tests/slurm/quick.slurm tests/slurm/job_script.slurm tests/slurm/srun.slurm
 # The longest come first, since several run at once.
 slurm_tests = \
+	tests/slurm/recipes.slurm \
 	tests/slurm/grow.slurm \
 	tests/slurm/trainers.slurm \
 	tests/slurm/script.slurm \
@@ -42,3 +43,4 @@ slurm_tests = \
 	tests/slurm/unhealthy.slurm \
 	tests/slurm/torchrun.slurm
 EXTRA_DIST += tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh
+EXTRA_DIST += tests/slurm/recipe_inputs

@@ -20,6 +20,7 @@ unit_tests += \
 	tests/unit/launch/task/test_notify \
 	tests/unit/launch/supervise/test_plain \
 	tests/unit/launch/job_step/test_job_step \
+	tests/unit/launch/recipe/test_recipe \
 	tests/unit/launch/slurm/test_slurm \
 	tests/unit/launch/slurm/test_slurm_ask \
 	tests/unit/launch/slurm/test_slurm_news \
@@ -81,6 +82,8 @@ tests_unit_launch_batch_test_line_match_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(un
 tests_unit_launch_batch_test_line_match_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_slurm_test_slurm_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_launch_slurm_test_slurm_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_launch_recipe_test_recipe_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags) -DSHIPPED_RECIPES='"$(abs_srcdir)/share/recipes"'
+tests_unit_launch_recipe_test_recipe_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_job_step_test_job_step_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_launch_job_step_test_job_step_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_slurm_test_slurm_ask_SOURCES = tests/unit/launch/slurm/test_slurm_ask.c tests/unit/launch/slurm/slurm_fixture.h

@@ -14,6 +14,10 @@ libcli_la_SOURCES += \
 	src/cli/drill/masked_text.h \
 	src/cli/drill/output_files.c \
 	src/cli/drill/output_files.h \
+	src/cli/drill/recipe_drill.c \
+	src/cli/drill/recipe_drill.h \
+	src/cli/drill/recipe_results.c \
+	src/cli/drill/recipe_results.h \
 	src/cli/drill/restore_drill.c \
 	src/cli/drill/restore_drill.h \
 	src/cli/drill/sandbox.c \

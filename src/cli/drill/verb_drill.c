@@ -19,6 +19,7 @@
 #include "cli/drill/drill_costs.h"
 #include "cli/drill/drill_options.h"
 #include "cli/drill/drill_story.h"
+#include "cli/drill/recipe_drill.h"
 #include "cli/drill/restore_drill.h"
 #include "cli/drill/script_drill.h"
 #include "cli/start/start.h"
@@ -467,6 +468,9 @@ static int drill_main(int argc, char **argv)
     if (input.script && library_find_block(input.script + 1))
         return restore_drill_run(input.script[0], input.script + 1, input.task.directory,
                                  input.steps);
+    int status;
+    if (input.script && recipe_drill_run(input.script, input.task.directory, &status))
+        return status;
     if (input.script)
         return script_drill_run(input.script, input.task.directory, input.steps);
     if (input.rehearsed)

@@ -13,21 +13,31 @@
 #include "launch/batch/batch.h"
 #include "launch/job_step/step_line.h"
 #include "launch/programs/find.h"
+#include "launch/recipe/recipe_find.h"
+
+enum { KEY_RECIPE = 0x7100, KEY_NO_RECIPE };
 
 /* srun has a --wait of its own. Its --quiet means the same as onward's, so both get it. */
 static const struct argp_option option_table[] = {
-    OPTIONS_FIRST("task checkpoint no-requeue"),
+    OPTIONS_FIRST("task checkpoint no-requeue recipe no-recipe"),
     OPTIONS_WITHOUT(
         "steps workers min max spares verify replace recovery hosts hostfile agent wait "
         "json detach grow give-back by-cpus"),
+    {"recipe", KEY_RECIPE, "NAME", 0,
+     "how the code stops and goes on from its own restart files: a recipe's name or file", 0},
+    {"no-recipe", KEY_NO_RECIPE, NULL, 0, "use no recipe, even if one fits the command", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 
 static error_t parse_option(int key, char *text, struct argp_state *state)
 {
-    (void)text;
-    if (key != ARGP_KEY_INIT)
+    if (key == ARGP_KEY_INIT)
+        state->child_inputs[0] = state->input;
+    else if (key != KEY_RECIPE && key != KEY_NO_RECIPE)
         return ARGP_ERR_UNKNOWN;
-    state->child_inputs[0] = state->input;
+    else if (key == KEY_RECIPE && !*text)
+        options_refuse("--recipe: expected a recipe's name or file");
+    else if (setenv(RECIPE_VARIABLE, key == KEY_RECIPE ? text : RECIPE_NONE, 1) != 0)
+        options_refuse("--recipe: out of memory");
     return 0;
 }
 

@@ -22,15 +22,7 @@ static const struct argp_option option_table[] = {
     OPTIONS_WITHOUT("steps workers min max verify replace recovery"),
     {NULL, 0, NULL, 0, NULL, 0}};
 
-static error_t parse_option(int key, char *text, struct argp_state *state)
-{
-    (void)text;
-    if (key != ARGP_KEY_INIT)
-        return ARGP_ERR_UNKNOWN;
-    state->child_inputs[0] = state->input;
-    return 0;
-}
-
+/* Without a parser of its own, argp hands the input to the first child. */
 static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
 
 static int translate(const struct argp *argp, const char *name, int argc, char **argv)
@@ -66,7 +58,6 @@ static int translate(const struct argp *argp, const char *name, int argc, char *
 static int accelerate_main(int argc, char **argv)
 {
     static const struct argp argp = {.options = option_table,
-                                     .parser = parse_option,
                                      .args_doc =
                                          "launch [OPTION OF ACCELERATE...] SCRIPT [ARGUMENT...]",
                                      .doc = "Takes the place of accelerate launch, and runs the "
@@ -79,7 +70,6 @@ static int deepspeed_main(int argc, char **argv)
 {
     static const struct argp argp = {
         .options = option_table,
-        .parser = parse_option,
         .args_doc = "[OPTION OF DEEPSPEED...] SCRIPT [ARGUMENT...]",
         .doc =
             "Takes the place of deepspeed, and runs the unchanged SCRIPT as onward torchrun does.",

@@ -25,6 +25,7 @@
 #include "launch/programs/find.h"
 #include "launch/programs/library_use.h"
 #include "launch/programs/python_use.h"
+#include "launch/recipe/recipe_find.h"
 #include "store/io/file.h"
 #include "store/rundir/rundir_request.h"
 
@@ -399,9 +400,25 @@ static int find_kind(struct run_input *input, struct error *error)
     return line_check_memory(line, error);
 }
 
+/* Such a line has run without a recipe in earlier releases, and keeps doing so. */
+static void mention_recipe(const struct run_input *input)
+{
+    static struct recipe_use use;
+    struct error error;
+    use.words = (char *const *)input->line.programs.words;
+    use.word_count = input->line.programs.count;
+    if (input->is_plain && !input->launch.quiet && !*input->plain.restart_command &&
+        recipe_find(&use, 0, NULL, &error) == ONWARD_OK && use.recipe)
+        say("the recipe %.100s can stop this code and go on from its restart files, but only under "
+            "`onward srun' or `onward exec mpirun'",
+            use.name);
+    recipe_use_clear(&use);
+}
+
 static int start_run(struct run_input *input)
 {
     struct task_record record = make_record(input);
+    mention_recipe(input);
     if (input->may_use_module)
         discovery_watch(&input->launch, record.task);
     return start_task(&input->launch, &record, false);

@@ -19,6 +19,19 @@ bool job_steps_kill(const struct keeper *keeper, double limit_s)
     return keeper->job_steps.ended == 0 || leftovers_kill(&choice, limit_s) == 0;
 }
 
+/* The launcher repeats the order, and a second signal would make some codes give up their restart.
+ */
+static void signal_code(struct keeper *keeper, const struct leftover_choice *choice,
+                        const json_t *order)
+{
+    const char *program;
+    int number;
+    if (keeper->job_steps.signalled != choice->job_steps.last &&
+        json_unpack((json_t *)order, "{s:s, s:i}", "program", &program, "signal", &number) == 0 &&
+        leftovers_signal_code(choice, program, number))
+        keeper->job_steps.signalled = choice->job_steps.last;
+}
+
 void job_steps_obey(struct keeper *keeper, const json_t *order)
 {
     const char *action = "", *rank_variable = NULL, *size_variable = NULL;
@@ -37,6 +50,8 @@ void job_steps_obey(struct keeper *keeper, const json_t *order)
         job_steps_kill(keeper, 0); /* The next sweep waits for the processes. */
     } else if (!strcmp(action, "terminate")) {
         leftovers_signal(&choice, SIGTERM);
+    } else if (!strcmp(action, "signal")) {
+        signal_code(keeper, &choice, order);
     } else if (rank_variable && size_variable) {
         uint32_t found = leftovers_count_tasks(&choice, rank_variable, &task_count);
         channel_send(&keeper->channel, json_pack("{s:I, s:i, s:i}", "job_step", number, "tasks",

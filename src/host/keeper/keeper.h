@@ -75,6 +75,7 @@ struct keeper {
     } daemons[KEEPER_DAEMONS];
     struct {
         int64_t newest, ended; /* Those up to `ended` are to be killed. */
+        int64_t signalled;     /* the newest whose code has been asked to stop */
     } job_steps;
     struct child preloader;    /* outlives mpirun, with the imports of a script; 0: none */
     struct programs *programs; /* NULL until the launcher asks for some */

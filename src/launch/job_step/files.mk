@@ -12,6 +12,8 @@ liblaunch_la_SOURCES += \
 	src/launch/job_step/step_environment.h \
 	src/launch/job_step/step_line.c \
 	src/launch/job_step/step_line.h \
+	src/launch/job_step/step_recipe.c \
+	src/launch/job_step/step_recipe.h \
 	src/launch/job_step/step_record.c \
 	src/launch/job_step/step_record.h \
 	src/launch/job_step/step_start.c \

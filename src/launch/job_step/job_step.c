@@ -32,6 +32,11 @@ static void warn_of_unsaved(struct job_step *step, const char *text)
         task_warn(step->task, error.text);
 }
 
+static bool lacks_state(const struct job_step *step)
+{
+    return step->record.layout.rank_count == 0 && !step_recipe_is_used(step);
+}
+
 /* A full disk must not end the step. The next start saves the record again. */
 static void save_record(struct job_step *step)
 {
@@ -48,17 +53,18 @@ int job_step_open(struct job_step *step, struct error *error)
         return ONWARD_OK;
     int code = step_record_load(record, run_of(step), step->task->places, error);
     if (code != ONWARD_OK || (settings->is_resumed && record->line.count > 0))
-        return code;
+        return code == ONWARD_OK ? step_recipe_open(step, error) : code;
     step_record_clear(record);
     for (uint32_t i = 0; i < settings->line_count; i++)
         texts_add(&record->line, "%s", settings->line[i]);
     return record->line.count > 0 && !record->line.lacks_memory
-               ? ONWARD_OK
+               ? step_recipe_open(step, error)
                : error_set(error, ONWARD_ERR_INPUT, "the task's record: expected a command");
 }
 
 void job_step_close(struct job_step *step)
 {
+    step_recipe_close(step);
     step_record_clear(&step->record);
 }
 
@@ -179,11 +185,11 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
         is_usable[host] = places->list[host].share > 0;
     bool has_loss = memcmp(is_usable, step->is_usable, sizeof is_usable) != 0;
     bool goes_on = step->start.launcher.pid > 0 && !has_lost_node(step, is_usable) &&
-                   (step->wish == JOB_STEP_RESEAT || has_loss);
+                   (step->wish == JOB_STEP_RESEAT || has_loss || step_recipe_is_used(step));
     memcpy(step->is_usable, is_usable, sizeof is_usable);
     step->wish = JOB_STEP_NO_WISH;
     int code = ONWARD_OK;
-    if (!goes_on && step->start_count > 0 && step->record.layout.rank_count == 0)
+    if (!goes_on && step->start_count > 0 && lacks_state(step))
         task_warn(step->task, "no training had been found in the job step, so it begins anew");
     if (!goes_on && (has_step = choose_nodes(step, &is_directed)))
         code = step_start_begin(step, is_directed, error);
@@ -349,7 +355,7 @@ static void look_at_roll(struct job_step *step, double now_s)
     char text[VIEWER_LINE_BYTES];
     bool is_known = step->record.layout.rank_count > 0;
     double limit_s = is_known ? step->task->settings->start_s : first_roll_s;
-    if (!is_known && !start->has_told_nothing && !start->is_declined &&
+    if (lacks_state(step) && !start->has_told_nothing && !start->is_declined &&
         now_s > start->begun_s + nothing_found_s) {
         task_warn(step->task, "nothing is saved so far: no training of PyTorch in the job step has "
                               "ended its first step");
@@ -366,25 +372,36 @@ static void look_at_roll(struct job_step *step, double now_s)
         decline(step, text);
 }
 
+static void tell_members_of_end(struct job_step *step)
+{
+    char key[64];
+    snprintf(key, sizeof key, JOB_STEP_ENDED_KEY, (long long)step->record.number);
+    board_set(&step->task->board, key, json_string("yes"));
+}
+
 static void look_at_end(struct job_step *step, double now_s)
 {
     struct step_start *start = &step->start;
     char text[VIEWER_LINE_BYTES], how[64];
     start->ended_s = start->ended_s > 0 ? start->ended_s : now_s;
     step->exit_status = child_exit_code(start->launcher.status);
-    bool may_have_run = start->ended_s > start->begun_s + others_first_s;
+    bool may_have_run =
+        start->ended_s > start->begun_s + others_first_s && step->recipe.asked_s == 0;
     if (start->is_concluded ||
         (step->exit_status != 0 && may_have_run && now_s < start->ended_s + others_first_s))
         return;
     start->is_concluded = true;
-    if (step->exit_status == 0) {
-        snprintf(text, sizeof text, JOB_STEP_ENDED_KEY, (long long)step->record.number);
-        board_set(&step->task->board, text, json_string("yes"));
+    bool has_recipe = step_recipe_is_used(step);
+    if (has_recipe ? step_recipe_judge(step) == END_FINISHED : step->exit_status == 0) {
+        tell_members_of_end(step);
         return;
     }
+    if (step_recipe_is_over(step))
+        return;
     child_describe(&start->launcher, how, sizeof how);
     snprintf(text, sizeof text, "%.60s has ended with %s", step->record.line.at[0], how);
-    bool may_go_on = step->record.layout.rank_count > 0 || step->task->supervisor.stop.is_asked;
+    bool may_go_on = step->record.layout.rank_count > 0 || step->task->supervisor.stop.is_asked ||
+                     (has_recipe && step_recipe_may_go_on(step));
     end_incarnation(step, may_go_on ? JOB_STEP_NO_WISH : JOB_STEP_END, text);
 }
 
@@ -392,6 +409,11 @@ void job_step_look(struct job_step *step)
 {
     struct step_start *start = &step->start;
     double now_s = clock_now_s();
+    if (start->launcher.pid <= 0 && !start->is_concluded &&
+        recipe_run_is(&step->recipe.run, "is_finished")) {
+        start->is_concluded = true;
+        tell_members_of_end(step);
+    }
     if (!step->settings || start->launcher.pid <= 0)
         return;
     if (child_await(&start->launcher, 0)) {
@@ -399,6 +421,8 @@ void job_step_look(struct job_step *step)
         return;
     }
     look_at_roll(step, now_s);
+    if (step_recipe_is_used(step))
+        step_recipe_look(step, false);
     if (now_s < start->search.due_s)
         return;
     step_start_search(step); /* The keepers also learn from this which step runs. */
@@ -415,13 +439,34 @@ void job_step_interrupt(struct job_step *step)
         step_start_end(step, false);
 }
 
+static bool do_nodes_answer(const struct job_step *step)
+{
+    bool answers[HOSTS_MAX] = {false};
+    for (uint32_t host = 0; host < step->task->places->count; host++)
+        answers[host] = supervisor_host_answers(&step->task->supervisor.hosts[host]);
+    return !has_lost_node(step, answers);
+}
+
+bool job_step_await_stop(struct job_step *step)
+{
+    struct child *launcher = &step->start.launcher;
+    if (!step_recipe_is_used(step) || launcher->pid <= 0 || child_await(launcher, 0) ||
+        step->task->supervisor.stop.is_interrupted || !do_nodes_answer(step))
+        return false;
+    step_recipe_look(step, true);
+    keepers_wait(&step->task->keepers, NULL, 0, STEP_TURN_MS);
+    return step_recipe_is_stopping(step);
+}
+
 void job_step_conclude(struct job_step *step)
 {
     struct supervise_result *result = step->task->result;
     if (!step->settings)
         return;
-    step_start_end(step, step->record.layout.rank_count == 0);
-    if (step->start_count > 0 && step->record.layout.rank_count == 0 && !step->start.is_declined &&
+    step_start_end(step, lacks_state(step));
+    if (step_recipe_is_used(step))
+        step_recipe_conclude(step);
+    if (step->start_count > 0 && lacks_state(step) && !step->start.is_declined &&
         step->exit_status == 0)
         warn_of_unsaved(step, "no training of PyTorch was found in the job step, and no "
                               "ONWARD_STATE, so onward has saved nothing");

@@ -8,6 +8,7 @@
 
 #include "launch/job_step/roll_call.h"
 #include "launch/job_step/site_launcher.h"
+#include "launch/job_step/step_recipe.h"
 #include "launch/job_step/step_record.h"
 #include "launch/task/task.h"
 
@@ -50,6 +51,7 @@ struct job_step {
     const struct job_step_settings *settings; /* NULL: the task has no job step */
     struct step_record record;
     struct step_start start;
+    struct step_recipe recipe;
     int start_count;
     int exit_status; /* with which the newest step has ended by itself, or 0 */
     enum job_step_wish wish;
@@ -75,6 +77,9 @@ void job_step_take_tasks(struct job_step *step, uint32_t host, const json_t *mes
 /* Call this at the end of an incarnation, before the keepers sweep. It ends the step, unless that
  * can go on with other members. */
 void job_step_interrupt(struct job_step *step);
+/* Call this at the task's end, until it returns false. A code with a recipe may need time to stop.
+ */
+bool job_step_await_stop(struct job_step *step);
 /* Call this once the task's result is worded. It ends the step, and adds its exit status. */
 void job_step_conclude(struct job_step *step);
 

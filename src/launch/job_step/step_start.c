@@ -20,8 +20,7 @@
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_completion.h"
 
-enum { GRACE_TURN_MS = 20 };
-static const double first_search_s = 0.2, exit_limit_s = 5;
+static const double first_search_s = 0.2, exit_limit_s = 5, last_write_s = 0.5;
 
 /* The launcher sets these for the ranks, after it has put the user's variables aside. */
 static const char *const passed_variables[] = {SANDBOX_VARIABLE, INPUTS_RULE_VARIABLE, NULL};
@@ -62,7 +61,8 @@ static int write_plan(const struct job_step *step, int64_t previous, struct erro
         (json_int_t)rundir_read_rewind_at(rundir_path(task->settings->rundir)), "is_resumed",
         previous > 0 && step->start_count == 0);
     int code = run_file_save(step->start.folder, "plan.json", plan, error);
-    return code == ONWARD_OK && layout->rank_count > 0 ? step_start_shield(step, error) : code;
+    bool has_state = layout->rank_count > 0 || step_recipe_is_used(step);
+    return code == ONWARD_OK && has_state ? step_start_shield(step, error) : code;
 }
 
 static int make_folder(struct job_step *step, struct error *error)
@@ -144,20 +144,21 @@ static void list_mounts(const struct job_step *step, char *text, size_t text_byt
 }
 
 /* Returns the user's line with the programs that the task began with, if they were built anew. */
-static struct texts take_first_versions(const struct job_step *step, struct texts *environment)
+static struct texts take_first_versions(const struct job_step *step, const struct texts *given,
+                                        struct texts *environment)
 {
-    struct texts words = {.at = NULL};
+    struct texts words = {.lacks_memory = given->lacks_memory};
     const char *first = getenv(FIRST_LIBRARIES_VARIABLE), *now = getenv("LD_LIBRARY_PATH");
-    for (uint32_t i = 0; i < step->record.line.count; i++)
+    for (uint32_t i = 0; i < given->count; i++)
         texts_add(&words, "%s",
-                  first_versions_find(step->task->settings->allotment->versions,
-                                      step->record.line.at[i]));
+                  first_versions_find(step->task->settings->allotment->versions, given->at[i]));
     if (first)
         texts_set(environment, "LD_LIBRARY_PATH", "%s%s%s", first, now ? ":" : "", now ? now : "");
     return words;
 }
 
-static bool build_line(struct job_step *step, bool is_directed, struct step_line *line)
+static bool build_line(struct job_step *step, const struct texts *given, bool is_directed,
+                       struct step_line *line)
 {
     const struct job_step_settings *settings = step->settings;
     const struct succession *succession = &step->task->settings->succession;
@@ -166,7 +167,7 @@ static bool build_line(struct job_step *step, bool is_directed, struct step_line
     char *healthy_nodes = is_directed ? list_nodes(step, true) : NULL;
     if (is_directed)
         renames = step_record_list_renames(&step->record, step->task->places);
-    struct texts words = take_first_versions(step, &environment);
+    struct texts words = take_first_versions(step, given, &environment);
     for (const char *const *name = passed_variables; *name; name++)
         if (getenv(*name))
             texts_set(&environment, *name, "%s", getenv(*name));
@@ -201,16 +202,34 @@ static bool build_line(struct job_step *step, bool is_directed, struct step_line
     return is_built;
 }
 
+/* The keepers are killing the code, whose files are about to be cut. */
+static void await_last_writes(struct job_step *step)
+{
+    for (double end_s = clock_now_s() + last_write_s; clock_now_s() < end_s;)
+        keepers_wait(&step->task->keepers, NULL, 0, STEP_TURN_MS);
+}
+
 /* The launcher has onward's own streams and process group, as it would have those of the shell. */
 int step_start_begin(struct job_step *step, bool is_directed, struct error *error)
 {
     struct step_line line = {.is_renamed = false};
     struct step_start *start = &step->start;
+    struct texts changed = {.at = NULL};
+    char input[PATH_MAX] = "";
+    bool has_recipe = step_recipe_is_used(step);
     step_start_end(step, false); /* A launcher before this one may have left a step. */
+    if (has_recipe && recipe_run_is(&step->recipe.run, "is_running"))
+        await_last_writes(step);
     memset(start, 0, sizeof *start);
     int code = make_folder(step, error);
-    if (code == ONWARD_OK && !build_line(step, is_directed, &line))
+    if (step_recipe_is_over(step))
+        return code;
+    if (code == ONWARD_OK && has_recipe)
+        code = step_recipe_prepare(step, &changed, input, error);
+    if (code == ONWARD_OK &&
+        !build_line(step, has_recipe ? &changed : &step->record.line, is_directed, &line))
         code = error_set(error, ONWARD_ERR_MEMORY, "no memory for the line of the job step");
+    texts_clear(&changed);
     struct child_plan plan = {.arguments = line.words.at,
                               .environment = line.environment.at,
                               .input = CHILD_INHERIT,
@@ -219,7 +238,8 @@ int step_start_begin(struct job_step *step, bool is_directed, struct error *erro
                               .same_group = true,
                               .keeps_ignored_signals = true};
     if (code == ONWARD_OK)
-        code = stored_input_launch(&start->launcher, plan, getenv(INPUT_VARIABLE), error);
+        code = stored_input_launch(&start->launcher, plan, *input ? input : getenv(INPUT_VARIABLE),
+                                   error);
     step_line_clear(&line);
     if (code != ONWARD_OK)
         return code;
@@ -255,7 +275,9 @@ void step_start_end(struct job_step *step, bool with_grace)
     if (launcher->pid > 0 && with_grace)
         order(step, "terminate");
     while (launcher->pid > 0 && !child_await(launcher, 0) && clock_now_s() < end_s)
-        keepers_wait(&step->task->keepers, NULL, 0, GRACE_TURN_MS);
+        keepers_wait(&step->task->keepers, NULL, 0, STEP_TURN_MS);
+    if (step_recipe_is_used(step))
+        step_recipe_judge(step);
     if (launcher->pid > 0 && !launcher->ended)
         kill(launcher->pid, step->settings->launcher->end_signal);
     if (step->record.number > 0)

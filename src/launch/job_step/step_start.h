@@ -4,6 +4,8 @@
 
 #include "launch/job_step/job_step.h"
 
+enum { STEP_TURN_MS = 20 }; /* of a wait for the step's end */
+
 /* Starts the user's line, on the layout's nodes if `is_directed`. */
 int step_start_begin(struct job_step *step, bool is_directed, struct error *error);
 /* Lets the processes of the step outlive the batch system's signals (src/entry). */

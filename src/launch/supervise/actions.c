@@ -519,6 +519,10 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
         kill_mpirun(s);
         break;
     case DO_END:
+        while (job_step_await_stop(&s->job_step)) {
+            signals_look(&s->signals);
+            leadership_look(&s->leadership);
+        }
         list_unhealthy(s);
         plan_parting(s);
         cause_end_task(&s->cause);

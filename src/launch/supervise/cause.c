@@ -200,6 +200,8 @@ struct aftermath cause_weigh(struct cause *cause)
                      : 0};
     if (task->settings->plain && !cause->monitor->plain->has_earned)
         aftermath.ran_s = 0;
+    if (step_recipe_is_used(cause->job_step))
+        aftermath.step = step_recipe_progress(cause->job_step);
     if (culprit && culprit->notice.request != NOTICE_REPEAT)
         aftermath.culprit = (struct culprit){true, culprit->notice.rank,
                                              culprit->notice.exit_status, culprit->notice.signal};
@@ -307,7 +309,7 @@ static void end_stuck(struct cause *cause)
     char losses[256], why[512];
     losses_describe(&cause->monitor->losses, cause->task->settings->rundir, budget->best_step,
                     losses, sizeof losses);
-    if (cause->task->settings->plain)
+    if (cause->task->settings->plain || step_recipe_is_used(cause->job_step))
         snprintf(why, sizeof why, "no new restart file was written in %d incarnations",
                  budget->stuck);
     else

@@ -1,0 +1,56 @@
+# CP2K, as in "Restarting" of its manual. The restart file is a whole input, with the state in it.
+# PROJECT.EXIT would also end an SCF loop, whose forces are then wrong. EXIT_MD and EXIT_GEO do not.
+program: [cp2k, cp2k.?smp, cp2k.?opt, cp2k.?dbg]
+ignore_case: true
+comment: '[!#].*'
+if: {has: '^\s*RUN_TYPE\s+(MD|MOLECULAR_DYNAMICS|GEO_OPT|GEOMETRY_OPTIMIZATION|CELL_OPT)\s'}
+values:
+  input:
+    - {option: -i}
+    - {in: line, has: '^\S+ (-o \S+ )?([^- ]\S*)', text: '{2}'}
+  project:
+    - {has: '^\s*PROJECT(_NAME)?\s+"?([^" \t]+)', text: '{2}'}
+    - PROJECT
+  level:
+    - {has: '^\s*RUN_TYPE\s+M', text: MD}
+    - GEO
+  step: {in: '{restart}', has: '^\s*STEP_START_VAL\s+([0-9]+)'}
+  first:
+    - {has: '^\s*STEP_START_VAL\s+([0-9]+)'}
+    - '0'
+  steps:
+    - {has: '^\s*STEPS\s+([0-9]+)'}
+    - '3'
+checks:
+  - lacks: '^\s*(PROJECT(_NAME)?|STEPS|STEP_START_VAL)\s.*\$'
+    or_refuse: expected the value itself, without a variable
+  - if: {has: '^\s*RUN_TYPE\s+M'}
+    has: '^\s*STEPS\s+[0-9]'
+    or_refuse: expected a line `STEPS N' in &MD
+  - if: {has: '^\s*RUN_TYPE\s+M'}
+    lacks: '^\s*&EXT_RESTART'
+    or_refuse: CP2K counts STEPS from a step that only the other file has; expected that restart file itself as the input
+  - lacks: '^\s*&RESTART\s+OFF(\s.*)?\n(.*\n)*\s*&END\s+MOTION'
+    if: {lacks: '^\s*&SCF'}
+    or_refuse: expected restart files, by `&RESTART ON' in &MOTION / &PRINT
+  - lacks: '^\s*WALLTIME\s'
+    or_refuse: WALLTIME also ends an SCF loop, and onward knows the time limit; expected no such line
+  - lacks: '^\s*FORMAT\s+(DCD|PDB|ATOMIC)|^\s*FILENAME\s'
+    or_warn: after a failure, such an output has the frames since the last restart twice
+stop: {file: '{project}.EXIT_{level}', seconds: 600, looks_every: 20}
+restart:
+  files: ['{project}-1.restart', '{project}-1.restart.bak-[0-9]']
+  whole: when_closed
+  ending: '^ &END (FORCE_EVAL|EXT_RESTART)'
+go_on:
+  - read: '{restart}'
+  - if: {has: '^\s*RUN_TYPE\s+M'}
+    replace: '^( *STEPS) +[0-9]+'
+    with: '{1} {first+steps-step}'
+outputs:
+  - files: '{project}-{pos,vel,frc}-1.xyz'
+    frame: ' *[0-9]+\n i = *([0-9]+)'
+  - files: '{project}-1.{ener,cell,stress}'
+    frame: ' *([0-9]+) '
+results: '{project}-pos-1.xyz'
+tolerance: 2

@@ -1,0 +1,305 @@
+/* recipe_run.c - see recipe_run.h. */
+#include "launch/recipe/recipe_run.h"
+
+#include <errno.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/say.h"
+#include "launch/follow/event.h"
+#include "launch/recipe/output_cut.h"
+#include "launch/recipe/own_output.h"
+#include "launch/recipe/recipe_find.h"
+#include "store/io/file.h"
+#include "store/rundir/run_file.h"
+
+static const double default_stop_s = 60;
+
+bool recipe_run_is(const struct recipe_run *run, const char *flag_of_state)
+{
+    return json_is_true(json_object_get(run->state, flag_of_state));
+}
+
+static bool is_overwritten(const struct recipe_run *run)
+{
+    return !strcmp(event_text(json_object_get(run->use.recipe, "restart"), "whole"), "after_stop");
+}
+
+static void set(struct recipe_run *run, const char *key, json_t *value)
+{
+    json_object_set_new(run->state, key, value);
+}
+
+static int save(struct recipe_run *run, struct error *error)
+{
+    bool is_whole = json_object_get(run->state, "before") && json_object_get(run->state, "marks");
+    return run_file_save(run->folder, RECIPE_STATE_FILE, is_whole ? json_incref(run->state) : NULL,
+                         error);
+}
+
+static void warn(struct recipe_run *run, const char *text)
+{
+    json_array_append_new(run->warnings, json_string_nocheck(text));
+}
+
+static void evaluate(struct recipe_run *run)
+{
+    json_t *given = json_object();
+    json_object_set_new(given, "folder", json_string_nocheck(run->folder));
+    if (*run->restart.path)
+        json_object_set_new(given, "restart", json_string_nocheck(run->restart.path));
+    if (*run->restart.step)
+        json_object_set_new(given, "step", json_string(run->restart.step));
+    recipe_use_evaluate(&run->use, given);
+    json_decref(given);
+}
+
+static void mark_outputs(struct recipe_run *run)
+{
+    set(run, "marks", output_cut_mark(&run->use));
+    set(run, "output_bytes", json_integer(run->owns_output ? own_output_bytes() : 0));
+}
+
+/* ---- the task ---- */
+
+static int begin_task(struct recipe_run *run, struct error *error)
+{
+    struct error fault;
+    if (recipe_use_check(&run->use, run->warnings, &fault) != ONWARD_OK)
+        return error_set(error, fault.code,
+                         "the recipe %.100s could not continue this run: %.550s. With --no-recipe "
+                         "it runs, but begins anew after a failure or a time limit",
+                         run->use.name, fault.text);
+    int code = file_make_directories(run->folder, error);
+    if (code == ONWARD_OK)
+        code = own_output_restore(run->folder, &run->owns_output, error);
+    run->state = json_object();
+    set(run, "name", json_string(run->use.name));
+    set(run, "before", is_overwritten(run) ? json_object() : restart_set_list_old(&run->use));
+    mark_outputs(run);
+    return code == ONWARD_OK ? save(run, error) : code;
+}
+
+int recipe_run_open(struct recipe_run *run, const char *run_path, uint32_t command, bool is_new,
+                    struct error *error)
+{
+    char path[PATH_MAX];
+    int code = file_join(run->folder, sizeof run->folder, run_path, RECIPE_FOLDER, error);
+    if (code == ONWARD_OK)
+        code = file_join(path, sizeof path, run->folder, RECIPE_STATE_FILE, error);
+    if (code != ONWARD_OK || (!is_new && access(path, F_OK) != 0))
+        return code;
+    run->warnings = json_array();
+    if (!is_new && !*event_text(run->state = run_file_load(run->folder, RECIPE_STATE_FILE), "name"))
+        return error_set(error, ONWARD_ERR_CORRUPT, "%.500s: expected the recipe's state", path);
+    code = recipe_find(&run->use, command,
+                       is_new ? getenv(RECIPE_VARIABLE) : event_text(run->state, "name"), error);
+    if (code != ONWARD_OK || !run->use.recipe)
+        return code;
+    evaluate(run);
+    return is_new ? begin_task(run, error)
+                  : own_output_restore(run->folder, &run->owns_output, error);
+}
+
+void recipe_run_close(struct recipe_run *run)
+{
+    struct error error;
+    if (run->use.recipe && recipe_run_is(run, "is_finished")) {
+        kept_files_forget(run->folder);
+        own_output_forget(run->folder);
+    } else if (run->state && run->use.recipe &&
+               own_output_keep(run->folder, (struct pulse){.beat = NULL}, &error) != ONWARD_OK) {
+        say("warning: the next start's output will lack this part: %s", error.text);
+    }
+    recipe_use_clear(&run->use);
+    json_decref(run->state);
+    json_decref(run->warnings);
+    run->state = run->warnings = NULL;
+}
+
+/* ---- a stop ---- */
+
+const json_t *recipe_run_stop(const struct recipe_run *run)
+{
+    const json_t *stop = json_object_get(run->use.recipe, "stop");
+    return stop && recipe_use_applies(&run->use, stop) ? stop : NULL;
+}
+
+struct stop_times recipe_run_times(const struct recipe_run *run, double allocation_s)
+{
+    const json_t *stop = recipe_run_stop(run), *guess = json_object_get(stop, "seconds");
+    return (struct stop_times){
+        .guess_s = guess  ? json_number_value(guess)
+                   : stop ? default_stop_s
+                          : 0,
+        .looks_every_s = json_number_value(json_object_get(stop, "looks_every")),
+        .longest_s = json_number_value(json_object_get(run->state, "stop_s")),
+        .allocation_s = allocation_s,
+        .loses_all = is_overwritten(run)};
+}
+
+/* Writes "" if the recipe has no such file. */
+static int name_stop_file(const struct recipe_run *run, char path[PATH_MAX], struct error *error)
+{
+    const char *form = event_text(recipe_run_stop(run), "file");
+    *path = '\0';
+    if (!*form || recipe_use_path(&run->use, form, NULL, path))
+        return ONWARD_OK;
+    return error_set(error, ONWARD_ERR_INPUT,
+                     "%.300s: file: `%.200s': expected a value for each name in it", run->use.path,
+                     form);
+}
+
+int recipe_run_write_stop_file(struct recipe_run *run, struct error *error)
+{
+    char path[PATH_MAX], text[ERROR_TEXT_BYTES];
+    const char *given = event_text(recipe_run_stop(run), "text");
+    int code = name_stop_file(run, path, error);
+    if (code != ONWARD_OK || !*path || access(path, F_OK) == 0)
+        return code;
+    snprintf(text, sizeof text, "%.700s%s", given,
+             *given && given[strlen(given) - 1] != '\n' ? "\n" : "");
+    return file_replace_unsynced(path, text, strlen(text), NULL, error);
+}
+
+static int remove_stop_file(const struct recipe_run *run, struct error *error)
+{
+    char path[PATH_MAX];
+    int code = name_stop_file(run, path, error);
+    if (code == ONWARD_OK && *path && unlink(path) != 0 && errno != ENOENT)
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "removing %.500s", path);
+    return code;
+}
+
+bool recipe_run_has_own_limit(const struct recipe_run *run)
+{
+    const json_t *tests = json_object_get(run->use.recipe, "own_limit");
+    return tests && recipe_use_holds(&run->use, tests);
+}
+
+/* ---- a start ---- */
+
+static struct restart_search plan_search(const struct recipe_run *run, int64_t closed_ns)
+{
+    int64_t stored_ns = event_number(run->state, "closed_ns");
+    return (struct restart_search){.use = &run->use,
+                                   .before = json_object_get(run->state, "before"),
+                                   .closed_ns = closed_ns > stored_ns ? closed_ns : stored_ns};
+}
+
+static int find_whole(struct recipe_run *run, struct error *error)
+{
+    char text[PATH_MAX + 100];
+    struct restart_search search =
+        plan_search(run, recipe_run_is(run, "is_running") ? 0 : INT64_MAX);
+    search.set_aside = json_array();
+    int code = restart_set_find(&search, &run->restart, error);
+    for (size_t i = 0; i < json_array_size(search.set_aside); i++) {
+        snprintf(text, sizeof text, "%.300s may be cut short, and has got the ending .torn",
+                 json_string_value(json_array_get(search.set_aside, i)));
+        warn(run, text);
+    }
+    json_decref(search.set_aside);
+    run->begun_with_ns = run->restart.written_ns;
+    set(run, "closed_ns", json_integer(run->restart.written_ns));
+    return code;
+}
+
+static int find_kept(struct recipe_run *run, struct error *error)
+{
+    int code = (recipe_run_is(run, "is_running") ? kept_files_put_back : kept_files_take)(
+        &run->use, run->folder, run->pulse, error);
+    run->begun_with_ns = kept_files_newest_ns(&run->use, run->restart.path);
+    if (!recipe_run_is(run, "has_stopped"))
+        *run->restart.path = '\0';
+    return code;
+}
+
+int recipe_run_prepare(struct recipe_run *run, struct recipe_start *start, struct error *error)
+{
+    start->words = NULL;
+    int code = (is_overwritten(run) ? find_kept : find_whole)(run, error);
+    if (code == ONWARD_OK && !*run->restart.path && recipe_run_is(run, "has_stopped"))
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "the restart files of the last stop are gone: expected those that %.400s "
+                         "names, or a new task",
+                         run->use.path);
+    evaluate(run);
+    bool is_back = is_overwritten(run) || !*run->restart.path;
+    if (code == ONWARD_OK && recipe_run_is(run, "is_running"))
+        code = output_cut(&run->use, json_object_get(run->state, "marks"), is_back, error);
+    if (code == ONWARD_OK && recipe_run_is(run, "is_running") && is_back && run->owns_output)
+        code = own_output_cut(event_number(run->state, "output_bytes"), error);
+    if (code == ONWARD_OK) /* A stop file of an earlier run would end this one at once. */
+        code = remove_stop_file(run, error);
+    if (code == ONWARD_OK)
+        code = recipe_change(&run->use, *run->restart.path, run->folder, start, error);
+    if (code != ONWARD_OK)
+        return code;
+    set(run, "is_running", json_true());
+    return save(run, error);
+}
+
+/* ---- its end ---- */
+
+static bool is_stop_status(const struct recipe_run *run, int status)
+{
+    const json_t *list = json_object_get(json_object_get(run->use.recipe, "stop"), "status");
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_number_value(json_array_get(list, i)) == status)
+            return true;
+    return false;
+}
+
+static enum recipe_sign read_sign(const struct recipe_run *run)
+{
+    const json_t *tests = json_object_get(run->use.recipe, "finished");
+    for (size_t i = 0; i < json_array_size(tests); i++)
+        if (recipe_use_applies(&run->use, json_array_get(tests, i)))
+            return recipe_use_holds(&run->use, tests) ? SIGN_FINISHED : SIGN_UNFINISHED;
+    return SIGN_NONE;
+}
+
+static bool has_written(const struct recipe_run *run, int64_t closed_ns)
+{
+    struct restart_search search = plan_search(run, closed_ns);
+    struct restart_set newest = {.written_ns = 0};
+    if (is_overwritten(run))
+        newest.written_ns = kept_files_newest_ns(&run->use, newest.path);
+    else
+        restart_set_find(&search, &newest, NULL); /* The next start reports an error. */
+    return newest.written_ns != 0 && newest.written_ns != run->begun_with_ns;
+}
+
+enum recipe_end recipe_run_end(struct recipe_run *run, int status, double stop_s, double stuck_s)
+{
+    struct error error;
+    int64_t closed_ns = (int64_t)((clock_since_1970_s() - stuck_s) * 1e9);
+    struct end_facts facts = {.status = status,
+                              .is_stop_status = is_stop_status(run, status),
+                              .was_asked = stop_s > 0,
+                              .has_own_limit = recipe_run_has_own_limit(run),
+                              .has_written = has_written(run, INT64_MAX),
+                              .sign = read_sign(run)};
+    enum recipe_end end = recipe_stop_judge(&facts);
+    run->has_progressed =
+        end != END_BROKEN || (!is_overwritten(run) && has_written(run, closed_ns));
+    double longest_s = json_number_value(json_object_get(run->state, "stop_s"));
+    /* A code that was killed for being late needs longer than it got. */
+    set(run, "stop_s", json_real(fmax(longest_s, end == END_STOPPED || status < 0 ? stop_s : 0)));
+    set(run, "is_running", json_boolean(end == END_BROKEN));
+    set(run, "is_finished", json_boolean(end == END_FINISHED));
+    if (closed_ns > event_number(run->state, "closed_ns"))
+        set(run, "closed_ns", json_integer(closed_ns));
+    if (end == END_STOPPED) {
+        set(run, "has_stopped", json_true());
+        mark_outputs(run);
+    }
+    if (save(run, &error) != ONWARD_OK ||
+        (stop_s > 0 && remove_stop_file(run, &error) != ONWARD_OK))
+        warn(run, error.text);
+    return end;
+}
