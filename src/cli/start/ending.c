@@ -122,7 +122,7 @@ static void add_unsaved(const struct rundir *rundir, char *text, size_t text_byt
 /* With fixed ranks each failure has had its line, so only a quarantine is repeated. */
 static void tell_suspects(const struct rundir *rundir, bool has_fixed_ranks)
 {
-    char line[HEALTH_LINE_BYTES], text[PROGRESS_LINE_BYTES];
+    char line[HEALTH_LINE_BYTES], text[PROGRESS_REASON_BYTES];
     json_t *suspects = health_record_load(rundir_path(rundir));
     for (size_t i = 0; i < json_array_size(suspects); i++)
         if (!has_fixed_ranks ||
@@ -148,7 +148,7 @@ int ending_report(const struct launch_options *options, struct supervise_result 
         correct_step(rundir, record, &result->status);
     if (options->json)
         return print_result_json(result, task, place);
-    char reason[PROGRESS_LINE_BYTES];
+    char reason[PROGRESS_REASON_BYTES];
     struct progress_end end = {
         .task = task,
         .state = result->state,
@@ -176,19 +176,26 @@ int ending_report(const struct launch_options *options, struct supervise_result 
     return options->quiet ? finish_output(0) : print_line(record, text, 0);
 }
 
-void ending_notify(struct notify *notify, const struct supervise_result *result, int exit_code)
+void ending_notify(struct notify *notify, const struct supervise_result *result,
+                   const struct task_record *record, int exit_code)
 {
+    char text[PROGRESS_REASON_BYTES];
+    const char *reason = progress_reason(result->text, result->told, start_is_world(record), text);
     notify_tell(notify, &(struct notification){.event = result->state,
-                                               .text = *result->text ? result->text : result->state,
+                                               .text = *reason ? reason : result->state,
                                                .step = result->status.step,
                                                .exit_code = exit_code});
 }
 
-int ending_refuse(const struct error *error, struct notify *notify)
+int ending_refuse(const struct error *error, const struct task_record *record,
+                  struct notify *notify)
 {
-    int exit_code = say_error(error);
-    notify_tell(notify, &(struct notification){
-                            .event = "failed", .text = error->text, .exit_code = exit_code});
+    char text[PROGRESS_REASON_BYTES];
+    const char *reason = progress_reason(error->text, "", start_is_world(record), text);
+    int exit_code = onward_exit_code(error->code);
+    say("%s", reason);
+    notify_tell(notify,
+                &(struct notification){.event = "failed", .text = reason, .exit_code = exit_code});
     return exit_code;
 }
 

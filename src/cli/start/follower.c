@@ -152,7 +152,7 @@ static void ask_to_stop(struct rundir *rundir)
 /* Returns the exit status. A task of an earlier release has only the status to tell it. */
 static int conclude(const struct rundir *rundir, struct follower_settings settings)
 {
-    char text[PROGRESS_LINE_BYTES];
+    char text[PROGRESS_REASON_BYTES];
     struct run_status status;
     int exit_code = read_exit(rundir, "exit_code");
     bool has_ended =
@@ -201,6 +201,6 @@ int follower_run(struct rundir *rundir, struct follower_settings settings)
     }
     watch_end(&follower.watch);
     output_end(&follower.output);
-    task_viewer_end(&follower.viewer);
+    task_viewer_end(&follower.viewer, &follower.watch.status);
     return conclude(rundir, settings);
 }

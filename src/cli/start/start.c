@@ -237,16 +237,16 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     if (allotment->command.is_plain)
         settings.plain = &plain;
     int code = supervise(&settings, &result, error);
-    task_viewer_end(&viewer);
+    task_viewer_end(&viewer, &result.status);
     if (result.has_moved) {
         notify_hand_over(notify);
         return ending_follow(options, &paths->succession, rundir, &result);
     }
     if (code != ONWARD_OK)
         return ending_leave_job(options, &paths->succession, rundir, NULL,
-                                ending_refuse(error, notify));
+                                ending_refuse(error, record, notify));
     int exit_code = ending_report(options, &result, rundir, record);
-    ending_notify(notify, &result, exit_code);
+    ending_notify(notify, &result, record, exit_code);
     ending_tell_faults(options, rundir, incarnation, &result);
     return ending_leave_job(options, &paths->succession, rundir, &result, exit_code);
 }

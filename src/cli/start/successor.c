@@ -139,7 +139,8 @@ void successor_await_save(const char *base, const char *task)
          (patience_s = find_patience_s(rundir)) > clock_now_s() - begun_s; sleep_s(look_every_s)) {
         if (patience_s < save_limit_s || has_told)
             continue;
-        say("task %s: waiting until the workers of the killed launcher have saved", task);
+        say("task %s: waiting until the %s of the killed launcher have saved", task,
+            rundir_has_fixed_ranks(rundir) ? "ranks" : "workers");
         has_told = true;
     }
     rundir_close(rundir);

@@ -146,7 +146,7 @@ static void print_running(const struct run_status *status, bool has_fixed_ranks)
 
 static void print_suspects(const struct rundir *rundir, bool has_fixed_ranks)
 {
-    char line[HEALTH_LINE_BYTES], text[PROGRESS_LINE_BYTES];
+    char line[HEALTH_LINE_BYTES], text[PROGRESS_REASON_BYTES];
     json_t *suspects = health_record_load(rundir_path(rundir));
     for (size_t i = 0; i < json_array_size(suspects); i++)
         row("health", progress_reason(health_record_describe(json_array_get(suspects, i), line), "",
@@ -166,7 +166,7 @@ static int print_table(const struct rundir *rundir, const char *task,
                        const struct standing *standing)
 {
     const struct run_status *status = &standing->status;
-    char disk[PROGRESS_SIZE_BYTES], memory[PROGRESS_SIZE_BYTES], text[PROGRESS_LINE_BYTES];
+    char disk[PROGRESS_SIZE_BYTES], memory[PROGRESS_SIZE_BYTES], text[PROGRESS_REASON_BYTES];
     bool has_fixed_ranks = rundir_has_fixed_ranks(rundir);
     row("task", task);
     row("state", standing->state);
@@ -316,6 +316,21 @@ static void list_task(const struct task_options *options, const char *name, json
     rundir_close(rundir);
 }
 
+/* Returns whether there are tasks, and all of them have fixed ranks. */
+static bool have_fixed_ranks(const char *base, struct dirent *const *names, int count)
+{
+    bool are_fixed = true, has_task = false;
+    for (int i = 0; i < count && i < MAX_TASKS && are_fixed; i++) {
+        struct rundir *rundir = NULL;
+        if (rundir_open(base, names[i]->d_name, NULL, &rundir, NULL) != ONWARD_OK)
+            continue;
+        has_task = true;
+        are_fixed = rundir_has_fixed_ranks(rundir);
+        rundir_close(rundir);
+    }
+    return has_task && are_fixed;
+}
+
 static int list_tasks(const struct task_options *options)
 {
     char base[PATH_MAX];
@@ -331,8 +346,8 @@ static int list_tasks(const struct task_options *options)
     }
     json_t *list = json_array();
     if (!options->json)
-        printf("%-36s %-12s %10s %10s %8s %7s %7s\n", "TASK", "STATE", "STEP", "OF", "WORKERS",
-               "DISK", "MEMORY");
+        printf("%-36s %-12s %10s %10s %8s %7s %7s\n", "TASK", "STATE", "STEP", "OF",
+               have_fixed_ranks(base, names, count) ? "RANKS" : "WORKERS", "DISK", "MEMORY");
     for (int i = 0; i < count; i++) {
         if (i < MAX_TASKS)
             list_task(options, names[i]->d_name, list);

@@ -287,10 +287,10 @@ bool progress_event(struct progress_events *events, const json_t *event, char *t
 }
 
 const char *progress_reason(const char *reason, const char *told, bool has_fixed_ranks,
-                            char text[PROGRESS_LINE_BYTES])
+                            char text[PROGRESS_REASON_BYTES])
 {
     if (has_fixed_ranks)
-        rank_words(*told ? told : reason, text, PROGRESS_LINE_BYTES);
+        rank_words(*told ? told : reason, text, PROGRESS_REASON_BYTES);
     return has_fixed_ranks ? text : reason;
 }
 

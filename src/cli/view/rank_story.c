@@ -154,13 +154,12 @@ static void tell_text(struct rank_story *story, const char *text, bool is_warnin
              reworded);
 }
 
-/* A kill by the launcher, and a hang of all ranks, are causes of a restart. They have stacks or an
- * end, and the failure's line tells them. */
+/* A kill by the launcher, and a hang of all ranks, are causes of a restart. They have an end, and
+ * the failure's line tells them. */
 static void note_warning(struct rank_story *story, const json_t *event)
 {
     story->is_late |= is_true(event, "late");
-    if (!is_true(event, "late") && !json_object_get(event, "end") &&
-        !json_object_get(event, "stacks"))
+    if (!is_true(event, "late") && !json_object_get(event, "end"))
         tell_text(story, event_text(event, "text"), true);
 }
 

@@ -7,8 +7,11 @@
 
 #include "apps/gang/gang_streams.h"
 #include "base/clock.h"
+#include "base/match.h"
 #include "launch/detect/stacks.h"
 #include "launch/follow/event.h"
+#include "launch/follow/output.h"
+#include "launch/follow/rank_words.h"
 
 static void show_stacks(struct task_viewer *viewer, const json_t *groups)
 {
@@ -76,6 +79,12 @@ static void show_ranks(struct task_viewer *viewer, int fd, const char *text, siz
 static void show_output(void *context, int fd, const char *text, size_t bytes)
 {
     struct task_viewer *viewer = context;
+    char reworded[2 * OUTPUT_LINE_BYTES];
+    /* onward's own processes write between the program's lines. */
+    if (viewer->story.tell && strlen(text) == bytes && begins_with(text, "onward: ")) {
+        rank_words(text, reworded, sizeof reworded);
+        bytes = strlen(text = reworded);
+    }
     if (viewer->has_ranks) {
         show_ranks(viewer, fd, text, bytes);
         show_ranks(viewer, fd, "\n", 1);
@@ -125,9 +134,11 @@ void task_viewer_tell_ranks(struct task_viewer *viewer, bool is_job_step)
                                         .is_job_step = is_job_step};
 }
 
-void task_viewer_end(struct task_viewer *viewer)
+void task_viewer_end(struct task_viewer *viewer, const struct run_status *last)
 {
-    if (viewer->story.tell)
+    if (viewer->story.tell) {
+        rank_story_status(&viewer->story, last, clock_now_s());
         rank_story_end(&viewer->story);
+    }
     display_clear(&viewer->display);
 }

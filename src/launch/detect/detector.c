@@ -211,7 +211,9 @@ static bool deal_with(struct detector *detector, const struct beats_finding *fin
     if (is_of_all) {
         json_t *all = fetch_stacks(detector, NULL);
         stacks_add_sources(all);
-        log_warning(detector, status, json_pack("{s:s, s:o*}", "text", what, "stacks", all));
+        log_warning(detector, status,
+                    json_pack("{s:s, s:o*, s:o*}", "text", what, "stacks", all, "end",
+                              finding_encode_end(finding)));
     }
     if (finding->kind == BEATS_SILENT_HOST || is_of_all) {
         snprintf(cause, cause_bytes, "%s", what);

@@ -40,9 +40,11 @@ void finding_describe(const struct beats_finding *finding, double hang_s, char *
 json_t *finding_encode_end(const struct beats_finding *finding)
 {
     char how[MEMBER_BYTES];
-    snprintf(how, sizeof how, "%s for %g s (%s)",
-             finding->kind == BEATS_HANG ? "hung" : "stood still", finding->limit_s,
-             finding->kind == BEATS_HANG ? "--hang" : "--detect");
+    bool is_silent = finding->kind == BEATS_SILENT;
+    snprintf(how, sizeof how, "%s for %g s (%s)", is_silent ? "stood still" : "hung",
+             finding->limit_s, is_silent ? "--detect" : "--hang");
+    if (finding->kind == BEATS_STUCK || finding->kind == BEATS_STANDSTILL)
+        return json_pack("{s:s}", "how", how);
     return json_pack("{s:i, s:s, s:s}", "rank", finding->rank, "host", finding->host, "how", how);
 }
 

@@ -40,6 +40,45 @@ void failure_add_end(json_t *ends, int64_t rank, const char *host, const char *h
         ends, json_pack("{s:I, s:s, s:s}", "rank", (json_int_t)rank, "host", host, "how", how));
 }
 
+/* A script waits in its innermost call, and a compiled program somewhere below a call of MPI. */
+static bool waits_for_peers(const json_t *group)
+{
+    static const char *const of_torch[] = {"/torch/distributed/", "/torch/autograd/", NULL};
+    const json_t *frames = json_object_get(group, "frames");
+    for (size_t i = 0; json_is_string(json_array_get(frames, i)); i++) {
+        const char *frame = json_string_value(json_array_get(frames, i));
+        if ((i == 0 && contains_any(frame, of_torch)) || strstr(frame, "/libmpi"))
+            return true;
+    }
+    return false;
+}
+
+static const json_t *ranks_of(const json_t *groups, size_t index)
+{
+    return json_object_get(json_array_get(groups, index), "workers");
+}
+
+/* On a GPU a rank may wait in any line. A single rank that stands apart from all others is then
+ * the best sign. */
+void failure_add_hanging(json_t *ends, const json_t *groups, const char *how)
+{
+    const json_t *ranks = NULL;
+    size_t count = json_array_size(groups), waiting = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (waits_for_peers(json_array_get(groups, i)))
+            waiting++;
+        else
+            ranks = ranks_of(groups, i);
+    }
+    bool is_apart = count == 2 && json_array_size(ranks_of(groups, 0)) == 1 &&
+                    json_array_size(ranks_of(groups, 1)) > 1;
+    if (waiting == 0 || waiting + 1 != count)
+        ranks = is_apart ? ranks_of(groups, 0) : NULL;
+    for (size_t i = 0; i < json_array_size(ranks); i++)
+        failure_add_end(ends, event_number(json_array_get(ranks, i), "rank"),
+                        event_text(json_array_get(ranks, i), "host"), how);
+}
+
 /* Writes "a", "a and b", or "a, b, c, d and others". */
 static void add_list(struct words *words, const json_t *names)
 {

@@ -18,6 +18,10 @@ void failure_how(const char *ended, const char *error, char *text, size_t text_b
 /* Appends an end to the array, unless that has one of the same rank. */
 void failure_add_end(json_t *ends, int64_t rank, const char *host, const char *how);
 
+/* All ranks hang. Appends an end for each rank that holds up the others, if the groups of stacks
+ * (launch/detect/stacks.h) show which ones do. */
+void failure_add_hanging(json_t *ends, const json_t *groups, const char *how);
+
 /* Names the first end, and the other ranks that have ended in the same way. The rest have probably
  * failed for lack of their peer. */
 void failure_of_ranks(const json_t *ends, char *text, size_t text_bytes);

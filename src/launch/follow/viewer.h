@@ -15,7 +15,8 @@ struct viewer {
     void (*status)(void *context, const struct run_status *status);
     /* A line of the launcher's own, which even a quiet viewer shows. */
     void (*warning)(void *context, const char *text);
-    /* A line of the program, without its newline, for standard output or standard error. */
+    /* A line of the program, without its newline, for standard output or standard error. A NUL
+     * comes at or soon after its end. */
     void (*output)(void *context, int fd, const char *text, size_t bytes);
     /* Called several times a second while mpirun runs. */
     void (*turn)(void *context);

@@ -60,7 +60,7 @@ static void tell_relaunch(struct supervision *s)
                   is_least ? json_true() : NULL, "own", is_own ? json_true() : NULL, "told", told);
     rundir_event(s->task.settings->rundir, "relaunch", s->task.watch.status.epoch,
                  s->task.starts.last_step, extra, NULL);
-    notify_of_hosts(s, cause, lost);
+    notify_of_hosts(s, told ? told : cause, lost);
     json_t *event =
         json_pack("{s:s, s:I, s:I, s:b, s:b, s:s, s:s*, s:I}", "event", "relaunch", "incarnation",
                   (json_int_t)s->task.incarnation, "step", (json_int_t)s->task.starts.last_step,

@@ -23,7 +23,11 @@ void rank_ends_take_event(struct rank_ends *ends, const struct task *task, const
     bool is_vague = task->settings->job_step && !strcmp(ended, "SIGKILL");
     if (kill) {
         ends->kills = ends->kills ? ends->kills : json_array();
-        json_array_append(ends->kills, kill);
+        if (json_object_get(kill, "rank"))
+            json_array_append(ends->kills, kill);
+        else
+            failure_add_hanging(ends->kills, json_object_get(event, "stacks"),
+                                event_text(kill, "how"));
     } else if (!strcmp(event_text(event, "event"), "lost") && *event_text(event, "host")) {
         add(&ends->told, event_number(event, "rank"), event_text(event, "host"),
             is_vague ? "" : ended, "");

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "launch/follow/rank_words.h"
 #include "launch/task/notify.h"
 
 void task_tell(struct task *task, struct supervisor_event event)
@@ -72,8 +73,11 @@ void task_cut_off(struct task *task, enum outcome outcome, const char *reason)
 void task_notify(const struct task *task, const char *event, const char *text, const char *hosts,
                  int64_t step)
 {
+    char reworded[2 * VIEWER_LINE_BYTES];
+    rank_words(text, reworded, sizeof reworded);
     notify_tell(task->settings->notify,
-                &(struct notification){event, text, hosts, step, .exit_code = -1});
+                &(struct notification){event, task->settings->has_fixed_ranks ? reworded : text,
+                                       hosts, step, .exit_code = -1});
 }
 
 /* A request that cannot be read or moved away fails on every call, so its error is reported only

@@ -55,6 +55,35 @@ START_TEST(names_ranks_hosts_and_cause)
 }
 END_TEST
 
+#define GROUP(frame, ranks) "{\"frames\":[\"" frame "\"],\"workers\":[" ranks "]}"
+#define RANK(number) "{\"rank\":" #number ",\"host\":\"n\"}"
+#define WAITS "File /lib/torch/distributed/distributed_c10d.py"
+
+static const char *const hangs[][2] = {
+    {"[" GROUP(WAITS, RANK(0)) "," GROUP("read", RANK(1)) "]", "rank 1 on host n hung"},
+    {"[" GROUP("/lib/libmpi.so.40", RANK(0)) "," GROUP("read", RANK(1) "," RANK(2)) "]",
+     "ranks 1 and 2 on host n hung"},
+    {"[" GROUP("read", RANK(2)) "," GROUP("item", RANK(0) "," RANK(1)) "]",
+     "rank 2 on host n hung"},
+    {"[" GROUP("read", RANK(1)) "," GROUP("item", RANK(0)) "]", ""},
+    {"[" GROUP("read", RANK(0) "," RANK(1)) "]", ""},
+    {"[" GROUP(WAITS, RANK(0)) "," GROUP("read", RANK(1)) "," GROUP("item", RANK(2)) "]", ""},
+};
+
+START_TEST(names_hanging_ranks_only_if_the_stacks_show_them)
+{
+    char text[FAILURE_BYTES] = "";
+    json_t *groups = json_loads(hangs[_i][0], 0, NULL), *ends = json_array();
+    ck_assert_ptr_nonnull(groups);
+    failure_add_hanging(ends, groups, "hung");
+    if (json_array_size(ends) > 0)
+        failure_of_ranks(ends, text, sizeof text);
+    ck_assert_str_eq(text, hangs[_i][1]);
+    json_decref(groups);
+    json_decref(ends);
+}
+END_TEST
+
 static const char *const losses[][2] = {
     {"[{\"host\":\"n1\",\"ranks\":[1],\"reason\":\"does not answer\"}]",
      "host n1 was lost with rank 1 (it does not answer)"},
@@ -106,6 +135,7 @@ int main(void)
     Suite *suite = suite_create("failure");
     TCase *tests = tcase_create("words");
     tcase_add_loop_test(tests, names_ranks_hosts_and_cause, 0, COUNT(failures));
+    tcase_add_loop_test(tests, names_hanging_ranks_only_if_the_stacks_show_them, 0, COUNT(hangs));
     tcase_add_loop_test(tests, names_lost_hosts, 0, COUNT(losses));
     tcase_add_loop_test(tests, rewords_whole_phrases, 0, COUNT(messages));
     suite_add_tcase(suite, tests);
