@@ -74,19 +74,22 @@ def link_man_pages(text: str, name: str) -> str:
     return text
 
 
-def sections() -> Dict[str, List[str]]:
-    """The users' pages below each heading of the README's list, in their order."""
-    listing = (TOP / "README.md").read_text().partition("## The manual")[2]
-    return {part.partition("\n")[0]: [link for link in LINK.findall(part)
-                                      if link.startswith(("doc/users/", "CHANGELOG"))]
-            for part in listing.split("\n### ")[1:]}
+def pages_in(text: str) -> List[str]:
+    return [link for link in LINK.findall(text) if link.startswith(("doc/users/", "CHANGELOG"))]
+
+
+def section_menu(text: str) -> List[Any]:
+    """The users' pages in their order. Each row of a table becomes a group, named by its first cell."""
+    rows = re.findall(r"^\| (.+?) \| (.*\]\(.*)", text, re.MULTILINE)
+    groups = [{topic[0].upper() + topic[1:]: pages_in(links)} for topic, links in rows]
+    return [*groups] if groups else [*pages_in(text)]
 
 
 def collect(pages: pathlib.Path) -> List[Any]:
     """Writes all pages, and returns the menu."""
-    menu: Dict[str, List[Any]] = {**sections()}
-    users = [name for section in menu.values() for name in section]
-    missing = {str(path.relative_to(TOP)) for path in TOP.glob("doc/users/*.md")} - set(users)
+    listing = (TOP / "README.md").read_text().partition("## The manual")[2]
+    menu = {part.partition("\n")[0]: section_menu(part) for part in listing.split("\n### ")[1:]}
+    missing = {str(path.relative_to(TOP)) for path in TOP.glob("doc/users/*.md")} - set(pages_in(listing))
     if missing:
         raise SystemExit(f"site: expected a link in the README's manual to {', '.join(sorted(missing))}")
     developers = [str(path.relative_to(TOP)) for path in sorted(TOP.glob("doc/developers/*.md"))]
@@ -138,7 +141,8 @@ def build(directory: pathlib.Path) -> None:
     shutil.rmtree(directory / "pages", ignore_errors=True)
     settings = {"site_name": "onward", "docs_dir": "pages", "site_dir": "html", "use_directory_urls": False,
                 "nav": collect(directory / "pages"), "extra_css": ["style.css"],
-                "theme": {"name": "material", "font": False, "features": ["navigation.tabs"]},
+                "theme": {"name": "material", "font": False,
+                          "features": ["navigation.tabs", "navigation.sections"]},
                 "plugins": [{"search": {"separator": r"[\s\-.,()]+"}}]}
     (directory / "mkdocs.yml").write_text(json.dumps(settings, indent=1))
     done = subprocess.run(["mkdocs", "build", "--strict"], cwd=directory, encoding="utf-8",
