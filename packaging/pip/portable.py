@@ -9,6 +9,7 @@ import pathlib
 import re
 import shlex
 import shutil
+import struct
 import subprocess
 from typing import Dict, Iterable, List, Set, Union
 
@@ -33,7 +34,8 @@ static void refuse(const char *name)
 
 
 def output(*command: Union[str, pathlib.Path]) -> str:
-    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+    environment = {**os.environ, "LC_ALL": "C"}
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, env=environment).stdout
 
 
 def is_elf(path: pathlib.Path) -> bool:
@@ -139,12 +141,30 @@ def link_anew(file: pathlib.Path, top: pathlib.Path) -> None:
     is_for_users = file.parent == top / "lib"
     needs = needs_of(file)
     for name in needs:
-        if not (is_for_users and name == SITES_MPI):
+        if is_for_users and name.startswith("libhdf5"):  # The program's own HDF5 must not meet ours.
+            output("patchelf", "--remove-needed", name, file)
+        elif not (is_for_users and name == SITES_MPI):
             output("patchelf", "--replace-needed", name, own_name(name), file)
     # An environment of conda has its Open MPI in lib.
     places = [top / "lib/onward", *([top / "lib"] if is_for_users else [])]
     search = ":".join(f"$ORIGIN/{os.path.relpath(place, file.parent)}" for place in places)
     output("patchelf", *(["--set-rpath", search] if needs else ["--remove-rpath"]), file)
+
+
+def bind_to_itself(library: pathlib.Path) -> None:
+    """Otherwise the library would call the functions of another HDF5 that the user's program has loaded.
+
+    The entry DT_SYMBOLIC replaces DT_BIND_NOW, which the library's flags repeat."""
+    bind_now, symbolic, entry = 24, 16, struct.Struct("<qQ")
+    table = output("readelf", "--dynamic", library)
+    begin, count = re.findall(r"at offset (0x\w+) contains (\d+) entries", table)[0]
+    content = bytearray(library.read_bytes())
+    for place in range(int(begin, 16), int(begin, 16) + int(count) * entry.size, entry.size):
+        if entry.unpack_from(content, place)[0] == bind_now:
+            entry.pack_into(content, place, symbolic, 0)
+            library.write_bytes(content)
+            return
+    raise SystemExit(f"onward: {library}: expected the entry BIND_NOW")
 
 
 def check_glibc(files: List[pathlib.Path]) -> None:
@@ -159,7 +179,8 @@ def bundle(top: pathlib.Path, build: pathlib.Path, tools: pathlib.Path) -> str:
     folder = top / "lib/onward"
     files = [path for path in top.rglob("*") if path.is_file() and is_elf(path)]
     files += copy_open_mpi(tools, build, folder / "mpi")
-    names = find_needs([*files, tools / "lib/libhdf5.so"], tools) | {"libhdf5.so"}
+    hdf5 = output("patchelf", "--print-soname", tools / "lib/libhdf5.so").strip()
+    names = find_needs([*files, tools / "lib" / hdf5], tools) | {hdf5}
     left_out = {name for name in names if LEFT_OUT.match(name)}
     files += [copy(tools / "lib" / name, folder / own_name(name), tools) for name in names - left_out]
     used = set(re.findall(r" UND (\S+)", output("readelf", "--dyn-syms", "--wide", *files)))
@@ -170,6 +191,7 @@ def bundle(top: pathlib.Path, build: pathlib.Path, tools: pathlib.Path) -> str:
         if file.parent == folder:
             output("patchelf", "--set-soname", file.name, file)
         link_anew(file, top)
+    bind_to_itself(folder / LATE_HDF5)
     copy_licences(names - left_out, tools, top / "share/doc/onward/bundled")
     for description in (top / "lib/pkgconfig").glob("onward*.pc"):
         ask_mpi_by_name(description)
