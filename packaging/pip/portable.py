@@ -31,6 +31,8 @@ static void refuse(const char *name)
     abort();
 }
 """
+# MPI_T_init_thread registers every component, also one that is turned off. One then asks for a version.
+ANSWERS = {"fi_version": "unsigned %s(void) { return 0; }"}
 
 
 def output(*command: Union[str, pathlib.Path]) -> str:
@@ -91,8 +93,8 @@ def write_stand_in(library: pathlib.Path, used: Set[str], target: pathlib.Path, 
             continue
         size, kind, _, name, version = match.groups()
         defined.add(name)
-        is_data = kind == "OBJECT"
-        lines.append(f"char {name}[{size}];" if is_data else f"void {name}(void) {{ refuse(__func__); }}")
+        lines.append(f"char {name}[{size}];" if kind == "OBJECT" else
+                     ANSWERS.get(name, "void %s(void) { refuse(__func__); }") % name)
         if version:
             versions.setdefault(version, []).append(name)
     (work / "stand_in.c").write_text("\n".join(lines))
@@ -110,6 +112,7 @@ def copy_open_mpi(tools: pathlib.Path, build: pathlib.Path, folder: pathlib.Path
     for name in ("openmpi", "pmix", "prte"):
         for text in (*tools.glob(f"share/{name}/help-*.txt"), *tools.glob(f"share/{name}/*/ft-mpi")):
             copy(text, folder / text.relative_to(tools), tools).chmod(0o644)
+    copy(tools / "etc/prte-default-hostfile", folder / "etc/prte-default-hostfile", tools).chmod(0o644)
     version = output(tools / "bin/mpirun", "--version").splitlines()[0]
     (folder / "share/version").write_text(f"{version}\n")
     return programs

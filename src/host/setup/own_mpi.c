@@ -33,11 +33,12 @@ static const char *const settings[][2] = {{"OMPI_MCA_pml", "ob1"},
                                           {"PMIX_MCA_pcompress_base_silence_warning", "1"},
                                           {"HWLOC_LIBXML", "0"}};
 
-/* PRTE_PREFIX or PMIX_PREFIX would make mpirun change the ranks' PATH and LD_LIBRARY_PATH. */
+/* A variable such as OPAL_PREFIX would make mpirun change the ranks' PATH and LD_LIBRARY_PATH. */
 static const char *const places[][2] = {{FOLDER_VARIABLE, ""},
-                                        {"OPAL_PREFIX", ""},
+                                        {"OPAL_PKGDATADIR", "/share/openmpi"},
                                         {"PMIX_PKGDATADIR", "/share/pmix"},
-                                        {"PRTE_PKGDATADIR", "/share/prte"}};
+                                        {"PRTE_PKGDATADIR", "/share/prte"},
+                                        {"PRTE_SYSCONFDIR", "/etc"}};
 
 static bool remove_pair(const char *pair, bool hides)
 {
@@ -69,9 +70,20 @@ static bool remove_sites(bool preloads_mpi)
     return true;
 }
 
+/* The command of a daemon puts the folders of PRRTE's build in front of this list. The wheel has
+ * moved these below /dev/null. */
+static bool remove_built_folders(const char *name)
+{
+    const char *list = getenv(name), *rest = list;
+    while (rest && begins_with(rest, "/dev/null/") && strchr(rest, ':'))
+        rest = strchr(rest, ':') + 1;
+    return rest == list || (*rest ? setenv(name, rest, 1) : unsetenv(name)) == 0;
+}
+
 bool own_mpi_enter(const char *folder, bool preloads_mpi)
 {
-    bool is_done = remove_sites(preloads_mpi);
+    bool is_done = remove_sites(preloads_mpi) && remove_built_folders("LD_LIBRARY_PATH") &&
+                   remove_built_folders("DYLD_LIBRARY_PATH");
     for (size_t i = 0; is_done && i < sizeof settings / sizeof *settings; i++)
         is_done = setenv(settings[i][0], settings[i][1], 1) == 0;
     for (size_t i = 0; is_done && i < sizeof places / sizeof *places; i++) {

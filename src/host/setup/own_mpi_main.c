@@ -53,20 +53,13 @@ int main(int argc, char **argv)
         return tell_version(folder);
     /* A preloaded profiler of MPI, such as Darshan, would lead the members into the site's MPI. */
     bool preloads_mpi = dlsym(RTLD_DEFAULT, "MPI_Init") != NULL;
-    const char **words = calloc((size_t)argc + 2, sizeof *words), **next = words;
-    if (!words || !set_home() || !own_mpi_enter(folder, preloads_mpi)) {
+    if (!set_home() || !own_mpi_enter(folder, preloads_mpi)) {
         say("%s: out of memory", argv[0]);
-        free(words);
         return NOT_EXECUTED;
     }
-    /* With a path as its name, or without --noprefix, prterun adds folders to the ranks' PATH. */
-    *next++ = is_daemon ? "prted" : "prterun";
-    if (!is_daemon)
-        *next++ = "--noprefix";
-    memcpy(next, argv + 1, (size_t)(argc - 1) * sizeof *argv);
-    snprintf(program, sizeof program, "%s/libexec/%s", folder, words[0]);
-    execv(program, (char *const *)words);
+    argv[0] = (char *)(is_daemon ? "prted" : "prterun");
+    snprintf(program, sizeof program, "%s/libexec/%s", folder, argv[0]);
+    execv(program, argv);
     say("%s: %m", program);
-    free(words);
     return NOT_EXECUTED;
 }
