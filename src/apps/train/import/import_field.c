@@ -321,7 +321,7 @@ const char *field_shown(const struct field *field, char text[FIELD_SHOWN_BYTES +
     size_t length = (size_t)(field->end - field->begin);
     size_t taken = whole_characters(field->begin, length, FIELD_SHOWN_BYTES);
     for (size_t i = 0; i < taken; i++)
-        text[i] = field->begin[i] < ' ' && field->begin[i] >= 0 ? '?' : field->begin[i];
+        text[i] = (unsigned char)field->begin[i] < ' ' ? '?' : field->begin[i];
     snprintf(text + taken, 4, "%s", length > taken ? "..." : "");
     return text;
 }
