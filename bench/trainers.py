@@ -63,8 +63,9 @@ def measure(build: str, trainer: str, stack: contextlib.ExitStack) -> str:
         ends = dict(next(iter(read(logs[way]).values())))
         times_s[way] = [jobs[way].own_seconds(ends[a], ends[b]) for a, b in zip(marks, marks[1:])]
     ratios = [ours / theirs for theirs, ours in zip(times_s["torchrun"], times_s["onward"])]
+    step_ms = 1000 * statistics.median(times_s["torchrun"]) / STRETCH_STEPS[trainer]
     return (f"{trainer}: {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f}) times "
-            f"torchrun's {1000 * statistics.median(times_s['torchrun']) / STRETCH_STEPS[trainer]:.0f} ms a step")
+            f"torchrun's {step_ms:.0f} ms a step")
 
 
 def main() -> None:
