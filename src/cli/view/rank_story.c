@@ -53,7 +53,7 @@ static void tell_failure(struct rank_story *story, const char *pause)
         return;
     if (story->start.is_known)
         add_start(&words, &story->start, pause, true);
-    tell(story, false, "onward: %s; %s%s%s", story->failure,
+    tell(story, *story->remarks != '\0', "onward: %s; %s%s%s", story->failure,
          pause                   ? "going on from"
          : story->start.is_known ? "going back to"
                                  : "starting again",
@@ -107,6 +107,11 @@ static void note_start(struct rank_story *story, const json_t *event, double now
     int64_t step = event_number(event, "resume_step"), ranks = event_number(event, "workers");
     int64_t reached = step + event_number(event, "steps_lost");
     bool is_pause = story->phase != RANK_STORY_STEPS;
+    /* A code with a recipe has no steps, so no step would ever end the wait. */
+    if (story->phase == RANK_STORY_UNTOLD && reached == 0 && story->step == 0) {
+        tell_failure(story, NULL);
+        story->phase = RANK_STORY_STEPS;
+    }
     if (is_pause && before.is_known && before.step + before.steps_lost > reached)
         reached = before.step + before.steps_lost;
     story->start = (struct rank_story_start){
@@ -131,27 +136,25 @@ static void note_start(struct rank_story *story, const json_t *event, double now
 
 static void add_remark(struct rank_story *story, const char *text)
 {
-    static const char own[] = "onward: ";
     struct words words = {story->remarks, strlen(story->remarks), sizeof story->remarks};
-    text += begins_with(text, own) ? strlen(own) : 0;
     if (!strstr(story->remarks, text))
         words_add(&words, "; %s", text);
 }
 
 static void tell_text(struct rank_story *story, const char *text, bool is_warning)
 {
+    static const char own[] = "onward: ";
     char reworded[RANK_STORY_LINE_BYTES];
     enum rank_words_use use = rank_words(text, reworded, sizeof reworded);
+    const char *bare = reworded + (begins_with(reworded, own) ? strlen(own) : 0);
     if (use == RANK_WORDS_WAIT)
         tell_failure(story, NULL);
     if (use == RANK_WORDS_REMARK && story->phase == RANK_STORY_UNTOLD)
-        add_remark(story, reworded);
+        add_remark(story, bare);
+    else if (use == RANK_WORDS_NEWS || use == RANK_WORDS_REMARK)
+        tell(story, true, "%s%s", own, bare);
     else if (use != RANK_WORDS_LOG_ONLY)
-        tell(story, true, "%s%s",
-             use == RANK_WORDS_NEWS ? "onward: "
-             : is_warning           ? "warning: "
-                                    : "",
-             reworded);
+        tell(story, true, "%s%s", is_warning ? "warning: " : "", reworded);
 }
 
 /* A kill by the launcher, and a hang of all ranks, are causes of a restart. They have an end, and

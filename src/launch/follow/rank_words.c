@@ -85,7 +85,8 @@ static const struct phrase {
     {"goes on from what its earlier run has stored in ", NULL, RANK_WORDS_NEWS},
     {" can be written again; for ", NULL, RANK_WORDS_NEWS},
     {"this restore is not checked", NULL, RANK_WORDS_REMARK},
-    {"so it begins anew", NULL, RANK_WORDS_NEWS},
+    {"so it begins anew", NULL, RANK_WORDS_REMARK},
+    {"onward: %s goes on from ", NULL, RANK_WORDS_REMARK},
 
     /* spawns, which never help fixed ranks */
     {"MPI has refused to spawn", "", RANK_WORDS_LOG_ONLY},

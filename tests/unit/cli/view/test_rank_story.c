@@ -71,7 +71,7 @@ static const struct {
       {13, WARNS("this restore is not checked")},
       {14, STEP(2, 121)},
       {15, FAILS(121)}},
-     "14 onward: rank 1 died; going on from step 120 after 4.0 s, 0 steps lost; this restore is "
+     "14 ! onward: rank 1 died; going on from step 120 after 4.0 s, 0 steps lost; this restore is "
      "not checked\n"
      "15 onward: rank 1 died; starting again\n"},
     /* An earlier release has logged no words for the user. */
@@ -146,11 +146,28 @@ START_TEST(tells_a_resume_once)
 }
 END_TEST
 
+START_TEST(waits_for_no_step_of_a_code_without_steps)
+{
+    char lines[256];
+    struct rank_story story = {.tell = hear, .patience_s = 120, .is_job_step = true};
+    heard = words_start(lines, sizeof lines);
+    feed(&story, 1, START (1, 0, 0));
+    rank_story_line(&story, "onward: gmx has left no whole restart, so it begins anew");
+    feed(&story, 50, FAILS(0));
+    rank_story_line(&story, "onward: gmx goes on from md.cpt");
+    feed(&story, 51, START (2, 0, 0));
+    feed(&story, 500, IDLE);
+    ck_assert_str_eq(lines, "1 ! onward: gmx has left no whole restart, so it begins anew\n"
+                            "51 ! onward: rank 1 died; starting again; gmx goes on from md.cpt\n");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("rank story");
     TCase *tests = tcase_create("story");
     tcase_add_loop_test(tests, tells_each_failure_once, 0, (int)(sizeof stories / sizeof *stories));
+    tcase_add_test(tests, waits_for_no_step_of_a_code_without_steps);
     tcase_add_loop_test(tests, tells_a_resume_once, 0, 2);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
