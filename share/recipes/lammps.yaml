@@ -24,8 +24,13 @@ checks:
     or_refuse: expected one partition
   - only: '^\s*(units|dimension|boundary|newton|processors|package|suffix|atom_(style|modify)|lattice|region|create_(box|atoms)|read_data|replicate|delete_atoms|displace_atoms|set|velocity|mass|group|(pair|bond|angle|dihedral|improper)_(style|coeff)|pair_modify|special_bonds|kspace_(style|modify)|dielectric|neighbor|neigh_modify|comm_(style|modify)|timestep|run_style|variable|compute|fix|fix_modify|thermo|thermo_(style|modify)|dump|dump_modify|undump|unfix|restart|min_(style|modify)|minimize|reset_timestep|run|write_(data|restart|dump)|print|echo|log)(\s|$)'
     or_refuse: expected only commands whose place after a restart the recipe knows
-  - lacks: '^\s*run\s(.*\n)+\s*(run|minimize|dump|restart|log)\s'
+  - lacks: '^\s*run\s(.*\n)+\s*(run|minimize|dump|restart|log|create_atoms|replicate|delete_atoms|displace_atoms|set|velocity|group|reset_timestep)\s'
     or_refuse: expected one `run' at the end; give each further stage an input of its own
+  - lacks: '^\s*(write_\w+|print\s.*\s(file|append))\s(.*\n)+\s*run\s'
+    or_refuse: a restart would write this file again; expected it behind `run'
+  - if: {has: '^\s*read_data\s', lacks: '^\s*\w+_coeff\s'}
+    lacks: '^\s*\w+_style\s+hybrid'
+    or_refuse: a restart file lacks the coefficients of a hybrid style; expected them in the input
   - has: '^\s*run\s+([0-9]+|\$\{\w+\}|\$\w)\s*$'
     or_refuse: expected a line `run N'
   - lacks: '^\s*(minimize|reset_timestep +[^0 ]|read_data .* add )'
@@ -55,6 +60,10 @@ restart:
   whole: when_closed
   ending: 'LammpS RestartT'
 go_on:
+  # A restart file replaces the pair style, but many styles store nothing in it.
+  - if: {has: '^\s*pair_coeff\s'}
+    replace: '^[ \t]*(pair_style\s.*)\n(.*\n)*[ \t]*(create_box|read_data)\s.*'
+    with: "{0}\n{1}"
   - {replace: '^[ \t]*(create_box|read_data)\s.*', with: 'read_restart "{restart}"'}
   - replace: '^[ \t]*(create_atoms|replicate|delete_atoms|displace_atoms|set|velocity|group|minimize|reset_timestep)\s.*'
     with: ''
@@ -68,8 +77,7 @@ start:
     with: "restart {every} \"{folder}/restart.*\"\n{0}"
   - replace: '^[ \t]*run\s.*'
     with: |-
-      variable onward_file string "{folder}/stop"
-      variable onward_stop equal is_file(v_onward_file)
+      variable onward_stop equal "is_file({folder}/stop)"
       fix onward_stop all halt 20 v_onward_stop > 0 error continue
       run {steps} upto start 0 stop {steps}
       unfix onward_stop

@@ -12,6 +12,7 @@ slurm_tests = \
 	tests/slurm/job_spares.slurm \
 	tests/slurm/job_limits.slurm \
 	tests/slurm/srun_nodes.slurm \
+	tests/slurm/recipe_strikes.slurm \
 	tests/slurm/srun_containers.slurm \
 	tests/slurm/srun_block.slurm \
 	tests/slurm/tutorial.slurm \

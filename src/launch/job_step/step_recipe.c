@@ -17,6 +17,7 @@
 /* A code that has written nothing for quiet_s, beyond the time to notice a lost host, was not in
  * the middle of a restart. */
 static const double quiet_s = 60, prune_every_s = 10, ask_every_s = 0.5;
+enum { KEPT_RESTARTS = 3 }; /* in onward's own folder */
 /* A code that fails within early_s does so because of its input. */
 static const double early_s = 10;
 
@@ -106,6 +107,16 @@ int step_recipe_prepare(struct job_step *step, struct texts *line, char input[PA
     return code;
 }
 
+/* srun would wait for ranks that wait for a dead one. If an orderly stop looks like a failure, the
+ * other ranks need time to follow. */
+void step_recipe_set_variables(const struct job_step *step, struct texts *environment)
+{
+    bool stops_badly = json_object_get(recipe_run_stop(&step->recipe.run), "status") != NULL;
+    const char *name = stops_badly ? "SLURM_WAIT" : "SLURM_KILL_BAD_EXIT";
+    if (step_recipe_is_used(step) && !texts_get(environment, name))
+        texts_set(environment, name, "%s", stops_badly ? "60" : "1");
+}
+
 /* ---- a stop ---- */
 
 /* The request is repeated: the code may not have started yet, or may remove the file as it starts.
@@ -153,7 +164,7 @@ void step_recipe_look(struct job_step *step, bool is_last)
     if (now_s < recipe->prune_s)
         return;
     recipe->prune_s = now_s + prune_every_s;
-    restart_set_prune(&recipe->run.use);
+    restart_set_prune(&recipe->run.use, KEPT_RESTARTS);
 }
 
 bool step_recipe_is_stopping(const struct job_step *step)
@@ -250,8 +261,10 @@ static void correct_stop(struct job_step *step)
     if (recipe->ends_task) /* A time limit, also the code's own, leads to the next allocation. */
         result->was_asked_to_stop = recipe->asked_s == 0 && !recipe_run_has_own_limit(&recipe->run);
     bool is_complete = recipe_run_is(&recipe->run, "is_finished") && record_completion(task);
-    if (is_complete || recipe->has_stopped)
+    if (is_complete || recipe->has_stopped) {
         result->exit_code = is_complete ? 0 : EXIT_RESUMABLE;
+        *status->told = '\0';
+    }
     snprintf(result->state, sizeof result->state, "%s", is_complete ? "complete" : "stopped");
     snprintf(result->text, sizeof result->text, "%s", is_complete ? "" : recipe->text);
     snprintf(status->state, sizeof status->state, "%s", result->state);

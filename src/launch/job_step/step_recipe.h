@@ -31,6 +31,9 @@ bool step_recipe_is_over(const struct job_step *step);
 int step_recipe_prepare(struct job_step *step, struct texts *line, char input[PATH_MAX],
                         struct error *error);
 
+/* Sets the variables by which the site's launcher ends once one rank has failed. */
+void step_recipe_set_variables(const struct job_step *step, struct texts *environment);
+
 /* Call this in each turn while the code runs. It asks for the stop if that is due, or if is_last.
  */
 void step_recipe_look(struct job_step *step, bool is_last);

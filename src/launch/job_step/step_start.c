@@ -171,6 +171,7 @@ static bool build_line(struct job_step *step, const struct texts *given, bool is
     for (const char *const *name = passed_variables; *name; name++)
         if (getenv(*name))
             texts_set(&environment, *name, "%s", getenv(*name));
+    step_recipe_set_variables(step, &environment);
     char mounts[6 * PATH_MAX];
     list_mounts(step, mounts, sizeof mounts);
     struct step_line_plan plan = {.launcher = settings->launcher,

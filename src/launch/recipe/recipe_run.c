@@ -109,6 +109,7 @@ void recipe_run_close(struct recipe_run *run)
     struct error error;
     if (run->use.recipe && recipe_run_is(run, "is_finished")) {
         kept_files_forget(run->folder);
+        restart_set_prune(&run->use, 0);
         own_output_forget(run->folder);
     } else if (run->state && run->use.recipe &&
                own_output_keep(run->folder, (struct pulse){.beat = NULL}, &error) != ONWARD_OK) {

@@ -11,7 +11,7 @@
 #include "store/inputs/content.h"
 #include "store/io/file.h"
 
-enum { ENDING_BYTES = 256, KEPT_IN_FOLDER = 3 };
+enum { ENDING_BYTES = 256 };
 static const char step_mark[] = "{step}", torn_suffix[] = ".torn";
 
 struct entry {
@@ -258,11 +258,11 @@ int restart_set_find(const struct restart_search *search, struct restart_set *fo
     return code;
 }
 
-void restart_set_prune(const struct recipe_use *use)
+void restart_set_prune(const struct recipe_use *use, int kept)
 {
     struct entries entries = list(use, "{folder}/");
     const struct entry *first = entries.at, *last = entries.at + entries.count;
-    for (int i = 0; i < KEPT_IN_FOLDER; i++)
+    for (int i = 0; i < kept; i++)
         first = end_of_set(first, last);
     for (; first < last; first++)
         file_remove_tree(first->path);

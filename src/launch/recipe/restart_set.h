@@ -26,7 +26,7 @@ json_t *restart_set_list_old(const struct recipe_use *use);
 int restart_set_find(const struct restart_search *search, struct restart_set *found,
                      struct error *error);
 
-/* Removes all but the newest few restarts that the code has written into onward's own folder. */
-void restart_set_prune(const struct recipe_use *use);
+/* Removes all but the newest `kept` restarts that the code has written into onward's own folder. */
+void restart_set_prune(const struct recipe_use *use, int kept);
 
 #endif

@@ -66,6 +66,8 @@ static void tell_relaunch(struct supervision *s)
                   (json_int_t)s->task.incarnation, "step", (json_int_t)s->task.starts.last_step,
                   "at_least", is_least, "own", is_own, "cause", cause, "told", told, "hosts",
                   (json_int_t)(s->task.places->is_alone ? 0 : count_planned(s)));
+    if (told && step_recipe_is_used(&s->job_step)) /* No step will end that the line could await. */
+        json_object_update_new(event, json_pack("{s:b, s:s}", "own", true, "cause", told));
     monitor_show_event(&s->monitor, event);
     json_decref(event);
     json_decref(extra);

@@ -3,7 +3,7 @@
 
     relax.py INPUT      with the lines STEPS = N, PAUSE = SECONDS, and perhaps START = 1, EVERY = N, FAIL = N, SLOW_STOP = SECONDS
 
-It appends a frame to TRAJ in each step. STATE is written slowly and in place, so a kill can tear it.
+It appends a frame to TRAJ in each step. STATE is written slowly and in place, so a kill can tear it. Only rank 0 works.
 """
 import os
 import sys
@@ -22,6 +22,11 @@ def main() -> None:
     text = open(sys.argv[1]).read() if sys.argv[1:] else sys.stdin.read()
     pairs = [line.split("#")[0].split("=") for line in text.splitlines()]
     given = {pair[0].strip(): float(pair[1]) for pair in pairs if len(pair) == 2}
+    if int(os.environ.get("SLURM_PROCID", 0)) > 0:
+        begun_s = time.time()
+        while not os.path.exists("OUTCAR") or os.path.getmtime("OUTCAR") < begun_s - 1:
+            time.sleep(0.05)
+        return
     step, value = map(int, open("STATE").read().split()) if given.get("START") else (0, 1)
     while step < given["STEPS"] and not os.path.exists("STOPCAR"):
         step, value = step + 1, value * 48271 % 2147483647

@@ -160,6 +160,8 @@ static const char *const lines[][3] = {
     {"lmp -in in", "minimize 0 0 9 9\nreset_timestep 0\n" MELT "run ${n}\n", "lammps"},
     {"lmp -in in", "minimize 0 0 9 9\n" MELT "run 10\n", "`reset_timestep 0'"},
     {"lmp -in in", MELT "run 10\nrun 10\n", "expected one `run'"},
+    {"lmp -in in", MELT "write_data first\nrun 10\n", "in:5: `write_data first'"},
+    {"lmp -in in", MELT "run 10\nvelocity all set 0 0 0\n", "expected one `run'"},
     {"lmp -in in", MELT "jump SELF a\nrun 10\n", "in:5: `jump SELF a'"},
     {"lmp -in in", MELT "fix 2 all deform 1 x erate 1\nrun 10\n", "in:5: `fix 2 all deform"},
     {"lmp -in in", MELT "variable t equal lx\nvariable l equal ${t}\nrun 10\n", "in:5: "},
