@@ -34,6 +34,8 @@
 #include "launch/programs/find.h"
 #include "launch/programs/library_use.h"
 #include "launch/programs/python_use.h"
+#include "launch/recipe/own_output.h"
+#include "launch/recipe/recipe_run.h"
 #include "launch/supervise/supervise.h"
 #include "launch/task/notify.h"
 #include "store/copies/local_strays.h"
@@ -265,8 +267,10 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     paths->has_found_end =
         !paths->same.runs_again && ending_is_there(options, rundir, record, &exit_code);
     if (paths->has_found_end) {
-        if (!is_successor)
+        if (!is_successor) {
+            recipe_run_pass_over(rundir_path(rundir));
             return exit_code;
+        }
         paths->succession.won.state = LEASE_OVER;
         lease_renew(rundir_path(rundir), &paths->succession.won); /* Or the orphans time out. */
         return ending_leave_job(options, &paths->succession, rundir, NULL, exit_code);
@@ -535,6 +539,7 @@ int start_task(const struct launch_options *options, struct task_record *record,
     if (script_start_has_job_step(record) && !getenv(SUCCESSOR_VARIABLE) &&
         step_environment_keep(&error) != ONWARD_OK)
         return say_error(&error);
+    own_output_note();
     next_job_prepare(&here, &placed, line);
     successor_begin(&paths.succession);
     python_prepare(record->arguments, record->argument_count);

@@ -6,7 +6,6 @@
 #include <fts.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/sendfile.h>
 #include <unistd.h>
 
 #include "host/keeper/channel.h"
@@ -14,7 +13,7 @@
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 
-enum { PIECE_BYTES = 16 << 20 };
+enum { PIECES_FOR_PULSE = 32 };
 static const char list_name[] = "list.json";
 
 /* Returns the paths of the regular files below the first `form_count` patterns, as keys with their
@@ -62,12 +61,18 @@ int64_t kept_files_newest_ns(const struct recipe_use *use, char path[PATH_MAX])
 
 bool kept_files_pour(int from, int to, struct pulse pulse)
 {
+    static char piece[1 << 20];
     ssize_t count;
-    while ((count = sendfile(to, from, NULL, PIECE_BYTES)) > 0)
-        if (pulse.beat && count == PIECE_BYTES && fdatasync(to) == 0)
-            pulse.beat(pulse.context);
-    if (pulse.beat && count == 0)
+    for (int number = 0; (count = read(from, piece, sizeof piece)) > 0; number++) {
+        for (ssize_t done = 0, written; done < count; done += written)
+            if ((written = write(to, piece + done, (size_t)(count - done))) < 0)
+                return false;
+        if (!pulse.beat || number % PIECES_FOR_PULSE != 0)
+            continue;
+        if (number > 0 && fdatasync(to) != 0) /* One sync at the end could take minutes. */
+            return false;
         pulse.beat(pulse.context);
+    }
     return count == 0;
 }
 

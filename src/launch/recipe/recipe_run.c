@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/say.h"
+#include "launch/batch/batch.h"
 #include "launch/follow/event.h"
 #include "launch/recipe/output_cut.h"
 #include "launch/recipe/own_output.h"
@@ -110,15 +111,25 @@ void recipe_run_close(struct recipe_run *run)
     if (run->use.recipe && recipe_run_is(run, "is_finished")) {
         kept_files_forget(run->folder);
         restart_set_prune(&run->use, 0);
-        own_output_forget(run->folder);
-    } else if (run->state && run->use.recipe &&
-               own_output_keep(run->folder, (struct pulse){.beat = NULL}, &error) != ONWARD_OK) {
-        say("warning: the next start's output will lack this part: %s", error.text);
+        if (!batch_now()) /* No requeue will run the line again. */
+            own_output_forget(run->folder);
     }
+    if (run->state && own_output_keep(run->folder, &error) != ONWARD_OK)
+        say("warning: after a requeue the output will lack this part: %s", error.text);
     recipe_use_clear(&run->use);
     json_decref(run->state);
     json_decref(run->warnings);
     run->state = run->warnings = NULL;
+}
+
+void recipe_run_pass_over(const char *run_path)
+{
+    char folder[PATH_MAX];
+    struct error error;
+    if (file_join(folder, sizeof folder, run_path, RECIPE_FOLDER, NULL) == ONWARD_OK &&
+        access(folder, F_OK) == 0 &&
+        own_output_restore(folder, &(bool){false}, &error) != ONWARD_OK)
+        say("warning: the line's output is missing: %s", error.text);
 }
 
 /* ---- a stop ---- */

@@ -36,6 +36,8 @@ struct recipe_run {
 int recipe_run_open(struct recipe_run *run, const char *run_path, uint32_t command, bool is_new,
                     struct error *error);
 void recipe_run_close(struct recipe_run *run);
+/* Call this for a line whose task is complete already. It gets its standard output back. */
+void recipe_run_pass_over(const char *run_path);
 
 bool recipe_run_is(const struct recipe_run *run, const char *flag_of_state);
 
