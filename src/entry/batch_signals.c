@@ -123,6 +123,19 @@ __attribute__((visibility("default"))) sighandler_t signal(int number, sighandle
     return sigaction(number, &action, &old) == 0 ? old.sa_handler : SIG_ERR;
 }
 
+/* srun waits for its signals in a thread, and would kill the step at SIGTERM. */
+__attribute__((visibility("default"))) int sigwait(const sigset_t *numbers, int *number)
+{
+    siginfo_t info;
+    for (;;) {
+        int got = sigwaitinfo(numbers, &info);
+        if (got < 0 && errno != EINTR)
+            return errno;
+        if (got > 0 && (!*trains_path || find_warning(got) < 0 || !is_dropped(&info)))
+            return *number = got, 0;
+    }
+}
+
 __attribute__((constructor)) static void filter_warnings(void)
 {
     struct sigaction present;
