@@ -37,6 +37,9 @@ checks:
     or_refuse: WALLTIME also ends an SCF loop, and onward knows the time limit; expected no such line
   - lacks: '^\s*FORMAT\s+(DCD|PDB|ATOMIC)|^\s*FILENAME\s'
     or_warn: after a failure, such an output has the frames since the last restart twice
+  - if: {has: '^\s*RUN_TYPE\s+M'}
+    has: '^\s*&RESTART(\s.*)?\n([^&]*\n)*\s*&EACH\s*\n([^&]*\n)*\s*MD\s+1\s'
+    or_warn: CP2K writes no restart as it stops, so each stop costs the steps since the last one; `MD 1' in &MOTION / &PRINT / &RESTART / &EACH avoids that
 stop: {file: '{project}.EXIT_{level}', seconds: 600, looks_every: 20}
 restart:
   files: ['{project}-1.restart', '{project}-1.restart.bak-[0-9]']

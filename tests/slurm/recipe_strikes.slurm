@@ -12,8 +12,8 @@ printf '%s\n' 'STEPS = 30' 'PAUSE = 0.1' 'SLOW_STOP = 2' | tee "$work/plain/in" 
 cd "$work/files" || exit 1
 reached() { grep -qs "^step $1\$" TRAJ; }
 said() { [ "$(grep -c "$1" "$work/$job_name.log")" -ge "$2" ]; } # TEXT COUNT
-find_rank() { rank_pid=$(on n1 "pgrep -n -f '^[^ ]*python[^ ]* [^ ]*relax.py '"); }
-goes_on() { await 200 said 'goes on from\|begins anew' "$1"; }
+find_rank() { rank_pid=$(on n1 "pgrep -n -f '^[^ ]*python.*relax.py '"); }
+goes_on() { await 200 said 'goes on from\|has left no whole restart' "$1"; }
 submit_code() { # NAME NODES
     rm -f TRAJ STATE OUTCAR counted
     submit "$1" -N "$2" --ntasks-per-node=1 --no-kill --open-mode=append <<END
@@ -24,7 +24,7 @@ END
 }
 ends_whole() {
     job_ends 200 "$job" COMPLETED 0:0
-    for file in TRAJ STATE "$@"; do cmp $file "$work/plain/$file" || fail "$job_name: $file differs"; done
+    for file in TRAJ STATE "$@"; do cmp "$file" "$work/plain/$file" || fail "$job_name: $file differs"; done
     [ "$(cat counted)" = ended ] || fail "$job_name: the script's next line has not run once"
     grep '^onward' "$work/$job_name.log"
 }
@@ -61,7 +61,7 @@ submit_code own 3
 await 100 reached 5
 "$lab" crash n0
 goes_on 1
-rm hold.5
+rm hold.5 hold.8
 await 100 reached 30
 revive n0
 at_once "$job"

@@ -23,7 +23,7 @@ cp2k() {
     line='cp2k.psmp -i md.inp -o md.out' progress='cat argon-1.ener | wc -c' variables='' exact='' near='argon-pos-1.xyz energies' prepare=true
 }
 openfoam() {
-    line='icoFoam -parallel' progress='ls processor0 | grep -c "^0\."' variables="WM_PROJECT_DIR=$CODES_DIR/openfoam FOAM_API=2412 FI_PROVIDER=tcp"
+    line='icoFoam -parallel' plugin=pmi2 progress='ls processor0 | grep -c "^0\."' variables="WM_PROJECT_DIR=$CODES_DIR/openfoam FOAM_API=2412 FI_PROVIDER=tcp"
     exact='processor0/0.0625/U processor1/0.0625/U processor0/0.0625/p processor1/0.0625/p' near='' prepare='blockMesh && decomposePar'
 }
 lammps() {
@@ -37,7 +37,7 @@ submit_code() { # NAME FRONT OPTION...
     submit "$job_name" --ntasks-per-node=1 --open-mode=append "$@" <<END
 cd '$folder'
 $settings
-$front --mpi=pmix -N 2 -n 2 $line || exit
+$front --mpi=$plugin -N 2 -n 2 $line || exit
 echo ended >>counted
 END
 }
@@ -71,6 +71,7 @@ is_near() {
 
 mkdir "$work/cases"
 for code in ${CODES:-gromacs espresso cp2k openfoam lammps}; do
+    plugin=pmix
     $code
     settings="export PATH=\$PATH:$CODES_DIR/$code/bin OMP_NUM_THREADS=1 OMPI_MCA_mpi_yield_when_idle=1 OMPI_MCA_pml=ob1 OMPI_MCA_btl=tcp,self $variables"
     cp -r "$inputs/$code" "$work/cases/$code"

@@ -84,7 +84,8 @@ static void tell_start(struct job_step *step)
         task_say(step->task, "onward: %.60s goes on from %.300s%s%.40s", program_of(step),
                  run->restart.path, number ? ", at step " : "", number ? number : "");
     else if (step->start_count > 0 || step->settings->is_resumed)
-        task_say(step->task, "onward: %.60s has left no whole restart, so it begins anew",
+        task_say(step->task,
+                 "onward: %.60s has left no whole restart, so it starts from its beginning",
                  program_of(step));
 }
 

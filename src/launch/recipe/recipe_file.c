@@ -1,6 +1,7 @@
 /* recipe_file.c - see recipe_file.h. */
 #include "launch/recipe/recipe_file.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <math.h>
 #include <signal.h>
@@ -28,6 +29,7 @@ struct key {
 struct shape {
     const struct key *keys;    /* ends with a key without a name */
     const char *const *one_of; /* At least one of these keys must be there. */
+    const char *const *also;   /* and one of these */
     const char *bare;          /* A bare text stands for a mapping with this key. */
 };
 
@@ -46,7 +48,8 @@ static const struct shape test;
 static const struct shape test = {.keys = KEYS(TEST_KEYS), .one_of = LIST("has", "lacks", "only")};
 static const struct shape check = {
     .keys = KEYS(TEST_KEYS, KEY("or_refuse", TEXT, ), KEY("or_warn", TEXT, )),
-    .one_of = LIST("or_refuse", "or_warn")};
+    .one_of = LIST("or_refuse", "or_warn"),
+    .also = LIST("has", "lacks", "only")};
 static const struct shape value = {
     .keys = KEYS(ITEMS("if", test), KEY("option", TEXT, .is_list = true), KEY("in", FORM, ),
                  KEY("has", EXPRESSION, ), KEY("text", FORM, )),
@@ -159,6 +162,11 @@ static json_t *take_scalar(struct reading *reading, const yaml_node_t *node, con
         return complain(reading, node, key->name,
                         "%.*s: expected a name that `values' has, or restart, step or folder",
                         (int)strcspn(lacking, "}") + 1, lacking);
+    if (!strcmp(key->name, "in") && isupper((unsigned char)*text) &&
+        (!strcasecmp(text, "line") ||
+         (!strcasecmp(text, "input") && islower((unsigned char)text[1]))))
+        return complain(reading, node, key->name, "%s: expected small letters, or ./%s for a file",
+                        text, text);
     const char *step = strcmp(key->name, "files") ? NULL : strstr(text, "{step}");
     if (step && strpbrk(step, "/*?["))
         return complain(reading, node, key->name, "expected no / and no wildcard behind {step}");
@@ -180,22 +188,29 @@ static const struct key *find_key(const struct shape *shape, const char *name)
     return key->name ? key : NULL;
 }
 
+static void check_one_of(struct reading *reading, const yaml_node_t *node, const char *name,
+                         const char *const *keys, const json_t *got)
+{
+    char text[200];
+    const char *const *key = keys;
+    while (key && *key && !json_object_get(got, *key))
+        key++;
+    if (key && !*key)
+        complain(reading, node, name, "expected the key %s", list_words(keys, text, sizeof text));
+}
+
 static void check_presence(struct reading *reading, const yaml_node_t *node, const char *name,
                            const struct shape *shape, const json_t *got)
 {
-    char text[200];
-    bool has_one = !shape->one_of;
     for (const struct key *key = shape->keys; key->name; key++) {
         bool is_there = json_object_get(got, key->name) != NULL;
-        has_one = has_one || (is_there && is_one_of(key->name, shape->one_of));
         if (key->is_needed && !is_there)
             complain(reading, node, name, "expected the key %s", key->name);
         if (is_there && key->with && !json_object_get(got, key->with))
             complain(reading, node, key->name, "expected the key %s beside it", key->with);
     }
-    if (!has_one)
-        complain(reading, node, name, "expected the key %s",
-                 list_words(shape->one_of, text, sizeof text));
+    check_one_of(reading, node, name, shape->one_of, got);
+    check_one_of(reading, node, name, shape->also, got);
 }
 
 static void refuse_key(struct reading *reading, const yaml_node_t *name, const struct shape *shape)

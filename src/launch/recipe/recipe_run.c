@@ -241,7 +241,8 @@ int recipe_run_prepare(struct recipe_run *run, struct recipe_start *start, struc
                          run->use.path);
     evaluate(run);
     bool is_back = is_overwritten(run) || !*run->restart.path;
-    if (code == ONWARD_OK && recipe_run_is(run, "is_running"))
+    /* Even an orderly stop may leave frames behind the code's last restart. */
+    if (code == ONWARD_OK && (recipe_run_is(run, "is_running") || !is_back))
         code = output_cut(&run->use, json_object_get(run->state, "marks"), is_back, error);
     if (code == ONWARD_OK && recipe_run_is(run, "is_running") && is_back && run->owns_output)
         code = own_output_cut(event_number(run->state, "output_bytes"), error);
@@ -306,10 +307,10 @@ enum recipe_end recipe_run_end(struct recipe_run *run, int status, double stop_s
     set(run, "is_finished", json_boolean(end == END_FINISHED));
     if (closed_ns > event_number(run->state, "closed_ns"))
         set(run, "closed_ns", json_integer(closed_ns));
-    if (end == END_STOPPED) {
+    if (end == END_STOPPED)
         set(run, "has_stopped", json_true());
+    if (end == END_STOPPED && is_overwritten(run))
         mark_outputs(run);
-    }
     if (save(run, &error) != ONWARD_OK ||
         (stop_s > 0 && remove_stop_file(run, &error) != ONWARD_OK))
         warn(run, error.text);

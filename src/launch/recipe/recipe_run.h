@@ -4,7 +4,7 @@
  *     before      the restart files from before the task (restart_set.h)
  *     is_running  A start has begun, and has not ended in order. Its files may be torn.
  *     has_stopped, is_finished
- *     marks, output_bytes   the outputs after the last orderly stop, or before the task
+ *     marks, output_bytes   the outputs before the task; with `after_stop`, at the last such stop
  *     closed_ns   see restart_set.h
  *     stop_s      the longest time that the code has needed to stop
  *

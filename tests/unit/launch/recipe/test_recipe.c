@@ -105,6 +105,8 @@ static const char *const wrong[][2] = {
     {LEAST "go_on: {replace: a}\n", "r:3: replace: expected the key with"},
     {LEAST "finished: {has: '('}\n", "r:3: has: expected a regular expression"},
     {LEAST "if: &a {has: a, if: *a}\n", "expected at most"},
+    {LEAST "checks: {or_warn: a}\n", "r:3: checks: expected the key has, lacks or only"},
+    {LEAST "if: {in: Line, has: a}\n", "r:3: in: Line: expected small letters"},
     {LEAST "outputs: []\n", "r:3: outputs: expected at least one item"},
     {LEAST "---\nstop: {file: a}\n", "r:4: the recipe: expected one"},
     {"program: a\nrestart: {files: b, whole: yes}\n", "r:2: whole: yes: expected always,"},
@@ -217,6 +219,12 @@ START_TEST(a_torn_restart_gives_way_to_the_one_before)
     HAS(text_of("run/recipe/changed.in"), " STEPS 80\n STEP_START_VAL 20\n");
     ck_assert_str_eq(text_of("w-1.ener"), "# Step\n 19 0\n 20 0\n");
     ck_assert(access("w-1.restart", F_OK) && !access("w-1.restart.torn", F_OK));
+    put("w-1.restart", " STEPS 80\n STEP_START_VAL 21\n &END FORCE_EVAL\n");
+    put("w-1.ener", " 20 0\n 21 0\n 22 0\n");
+    ck_assert_int_eq(recipe_run_end(&run, 0, 2, 60), END_STOPPED);
+    next_line();
+    HAS(text_of("run/recipe/changed.in"), " STEPS 79\n");
+    ck_assert_str_eq(text_of("w-1.ener"), " 20 0\n 21 0\n");
 }
 END_TEST
 
