@@ -90,9 +90,11 @@ char *recipe_use_strip(const struct recipe_use *use, const char *text)
     struct pattern_match match;
     regex_t comment;
     char *bare = strdup(text);
-    for (char *at = bare; at && (at = strchr(at, '\r'));)
+    if (!bare)
+        return NULL;
+    for (char *at = strchr(bare, '\r'); at; at = strchr(at, '\r'))
         *at = ' ';
-    if (!bare || !recipe_use_compile(use, json_object_get(use->recipe, "comment"), &comment))
+    if (!recipe_use_compile(use, json_object_get(use->recipe, "comment"), &comment))
         return bare;
     for (size_t at = 0; pattern_next(&comment, bare, at, &match); at = pattern_behind(&match))
         memset(bare + match.groups[0].rm_so, ' ',
