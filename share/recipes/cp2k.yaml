@@ -40,6 +40,9 @@ checks:
   - if: {has: '^\s*RUN_TYPE\s+M'}
     has: '^\s*&RESTART(\s.*)?\n([^&]*\n)*\s*&EACH\s*\n([^&]*\n)*\s*MD\s+1\s'
     or_warn: CP2K writes no restart as it stops, so each stop costs the steps since the last one; `MD 1' in &MOTION / &PRINT / &RESTART / &EACH avoids that
+  - if: {has: '^\s*ENSEMBLE\s+(NVT|NPT)'}
+    has: '^\s*&(NOSE|CSVR|GLE|AD_LANGEVIN)(\s|$)'
+    or_refuse: CP2K would leave the thermostat's state out of its restart file; expected its section, such as `&NOSE' in &THERMOSTAT
 stop: {file: '{project}.EXIT_{level}', seconds: 600, looks_every: 20}
 restart:
   files: ['{project}-1.restart', '{project}-1.restart.bak-[0-9]']

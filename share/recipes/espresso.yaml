@@ -3,6 +3,7 @@
 program: pw.x
 ignore_case: true
 comment: '!.*'
+if: {lacks: '\bnstep *= *0+\b'} # That only checks the input.
 values:
   input:
     - {option: [-i, -in, -inp, -input]}

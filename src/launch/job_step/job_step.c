@@ -399,7 +399,8 @@ static void look_at_end(struct job_step *step, double now_s)
     if (step_recipe_is_over(step))
         return;
     child_describe(&start->launcher, how, sizeof how);
-    snprintf(text, sizeof text, "%.60s has ended with %s", step->record.line.at[0], how);
+    snprintf(text, sizeof text, "%.60s has ended with %s%s", step->record.line.at[0], how,
+             step->exit_status ? "" : ", but has neither finished nor written a new restart");
     bool may_go_on = step->record.layout.rank_count > 0 || step->task->supervisor.stop.is_asked ||
                      (has_recipe && step_recipe_may_go_on(step));
     end_incarnation(step, may_go_on ? JOB_STEP_NO_WISH : JOB_STEP_END, text);

@@ -26,7 +26,7 @@ enum recipe_end recipe_stop_judge(const struct end_facts *facts)
 {
     bool is_early =
         facts->sign == SIGN_UNFINISHED || (facts->sign == SIGN_NONE && facts->was_asked);
-    if (facts->status == 0 && (!is_early || (!facts->was_asked && !facts->has_written)))
+    if (facts->status == 0 && !is_early)
         return END_FINISHED;
     bool has_reason = facts->was_asked || (facts->has_own_limit && is_early);
     bool is_orderly = facts->status == 0 || (facts->is_stop_status && has_reason);

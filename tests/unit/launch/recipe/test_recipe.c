@@ -154,6 +154,7 @@ static const char *const lines[][3] = {
     {"cp2k.psmp in", " run_type energy\n", ""},
     {"cp2k.psmp -o out in", " run_type md\n steps 5\n", "cp2k"},
     {"cp2k.psmp -i in", "RUN_TYPE MD\nSTEPS 5\nWALLTIME 60\n", "in:3: `WALLTIME 60'"},
+    {"cp2k.psmp -i in", "RUN_TYPE MD\nSTEPS 5\nENSEMBLE NVT\n", "such as `&NOSE'"},
     {"icoFoam", FOAM, "openfoam"},
     {"gmshToFoam in", "", ""},
     {"icoFoam", "/* a\nstartFrom latestTime;\n*/\nstartFrom startTime;\n",
@@ -312,6 +313,7 @@ static const struct {
     enum recipe_end end;
 } ends[] = {
     {{.status = 0}, END_FINISHED},
+    {{.status = 0, .sign = SIGN_UNFINISHED}, END_BROKEN},
     {{.status = 0, .was_asked = true, .has_written = true}, END_STOPPED},
     {{.status = 0, .was_asked = true}, END_BROKEN},
     {{.status = 0, .was_asked = true, .sign = SIGN_FINISHED}, END_FINISHED},
