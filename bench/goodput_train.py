@@ -28,8 +28,13 @@ FAULT, CHECKPOINT = f"{DIRECTORY}/{socket.gethostname()}.fault", f"{DIRECTORY}/c
 LOG = os.open(f"{DIRECTORY}/{socket.gethostname()}.steps", os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o666)
 
 
+def now_s() -> float:
+    """After a restore, a script's time.time() leaves out the pause that is to be measured."""
+    return time.clock_gettime(time.CLOCK_REALTIME)
+
+
 def note(kind: str, *values: int) -> None:
-    os.write(LOG, f"{kind} {time.time():.6f} {' '.join(map(str, values))}\n".encode())
+    os.write(LOG, f"{kind} {now_s():.6f} {' '.join(map(str, values))}\n".encode())
 
 
 def start() -> Tuple[Any, Any]:

@@ -16,15 +16,20 @@ SLEEP_S = 0.1  # It stands for the work of a GPU.
 SAVING_S = 30  # Both launchers get this time to finish the checkpoint before the kill.
 
 
+def now_s():
+    """After a restore, a script's time.time() leaves out the pause that is to be measured."""
+    return time.clock_gettime(time.CLOCK_REALTIME)
+
+
 def note(step):
     if RANK == 0:
-        print("step", step, time.time(), flush=True)
+        print("step", step, now_s(), flush=True)
 
 
 def kill_once(step):
     if step == LAST + 1 and RANK == 1 and os.environ["TORCHELASTIC_RESTART_COUNT"] == "0":
         time.sleep(SAVING_S)
-        print("kill", step, time.time(), flush=True)
+        print("kill", step, now_s(), flush=True)
         os.kill(os.getpid(), signal.SIGKILL)
 
 
