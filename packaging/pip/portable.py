@@ -136,7 +136,10 @@ def copy_licences(names: Set[str], tools: pathlib.Path, folder: pathlib.Path) ->
 
 def ask_mpi_by_name(description: pathlib.Path) -> None:
     """The user's Open MPI lies elsewhere than that of the build, and pkg-config knows where."""
-    text = re.sub(r"(?m)^(Cflags: \S+|Libs: .*-lonward\S*).*", r"\1", description.read_text())
+    text = description.read_text()
+    if not re.search(r"(?m)^Libs: .*-lmpi\b", text):  # The block serves any MPI.
+        return
+    text = re.sub(r"(?m)^(Cflags: \S+|Libs: .*-lonward\S*).*", r"\1", text)
     description.write_text(re.sub(r"(?m)^Libs.private:.*\n", "", text) + "Requires: ompi-c\n")
 
 

@@ -116,7 +116,7 @@ bool library_is_users(const char *path)
 {
     struct stat status;
     return !library_is_of_the_system(path) && !strstr(path, "/libonward") &&
-           stat(path, &status) == 0 && status.st_uid == geteuid();
+           !strstr(path, "-onward.so") && stat(path, &status) == 0 && status.st_uid == geteuid();
 }
 
 struct search {
