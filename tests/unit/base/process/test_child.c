@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -259,9 +260,13 @@ int main(void)
     tcase_set_timeout(tests, 30);
     tcase_add_test(tests, streams_directory_and_environment);
     tcase_add_test(tests, swapped_standard_descriptors);
-    tcase_add_test(tests, groups_and_sessions);
     tcase_add_test(tests, ignored_and_blocked_signals);
-    tcase_add_test(tests, failed_starts);
+    if (getenv("QEMU_LD_PREFIX")) { /* tests/systems/aarch64 */
+        puts("two tests are left out: qemu-user runs vfork as fork, so the parent does not wait");
+    } else {
+        tcase_add_test(tests, groups_and_sessions);
+        tcase_add_test(tests, failed_starts);
+    }
     tcase_add_test(tests, ends_with_its_parent);
     tcase_add_test(tests, kill_spares_trees_and_statuses);
     tcase_add_test(tests, captured_command_ends_only_its_own);
