@@ -239,6 +239,9 @@ int recipe_run_prepare(struct recipe_run *run, struct recipe_start *start, struc
                          "the restart files of the last stop are gone: expected those that %.400s "
                          "names, or a new task",
                          run->use.path);
+    if (recipe_run_is(run, "has_stopped") && !recipe_run_is(run, "is_running") &&
+        run->begun_with_ns != event_number(run->state, "stopped_ns"))
+        warn(run, "the restart files have changed since the stop, and may be those of another run");
     evaluate(run);
     bool is_back = is_overwritten(run) || !*run->restart.path;
     /* Even an orderly stop may leave frames behind the code's last restart. */
@@ -276,7 +279,8 @@ static enum recipe_sign read_sign(const struct recipe_run *run)
     return SIGN_NONE;
 }
 
-static bool has_written(const struct recipe_run *run, int64_t closed_ns)
+/* Returns the time of the restart that the newest start has written, or 0. */
+static int64_t find_written_ns(const struct recipe_run *run, int64_t closed_ns)
 {
     struct restart_search search = plan_search(run, closed_ns);
     struct restart_set newest = {.written_ns = 0};
@@ -284,22 +288,23 @@ static bool has_written(const struct recipe_run *run, int64_t closed_ns)
         newest.written_ns = kept_files_newest_ns(&run->use, newest.path);
     else
         restart_set_find(&search, &newest, NULL); /* The next start reports an error. */
-    return newest.written_ns != 0 && newest.written_ns != run->begun_with_ns;
+    return newest.written_ns != run->begun_with_ns ? newest.written_ns : 0;
 }
 
 enum recipe_end recipe_run_end(struct recipe_run *run, int status, double stop_s, double stuck_s)
 {
     struct error error;
     int64_t closed_ns = (int64_t)((clock_since_1970_s() - stuck_s) * 1e9);
+    int64_t written_ns = find_written_ns(run, INT64_MAX);
     struct end_facts facts = {.status = status,
                               .is_stop_status = is_stop_status(run, status),
                               .was_asked = stop_s > 0,
                               .has_own_limit = recipe_run_has_own_limit(run),
-                              .has_written = has_written(run, INT64_MAX),
+                              .has_written = written_ns != 0,
                               .sign = read_sign(run)};
     enum recipe_end end = recipe_stop_judge(&facts);
     run->has_progressed =
-        end != END_BROKEN || (!is_overwritten(run) && has_written(run, closed_ns));
+        end != END_BROKEN || (!is_overwritten(run) && find_written_ns(run, closed_ns) != 0);
     double longest_s = json_number_value(json_object_get(run->state, "stop_s"));
     /* A code that was killed for being late needs longer than it got. */
     set(run, "stop_s", json_real(fmax(longest_s, end == END_STOPPED || status < 0 ? stop_s : 0)));
@@ -307,8 +312,10 @@ enum recipe_end recipe_run_end(struct recipe_run *run, int status, double stop_s
     set(run, "is_finished", json_boolean(end == END_FINISHED));
     if (closed_ns > event_number(run->state, "closed_ns"))
         set(run, "closed_ns", json_integer(closed_ns));
-    if (end == END_STOPPED)
+    if (end == END_STOPPED) {
         set(run, "has_stopped", json_true());
+        set(run, "stopped_ns", json_integer(written_ns));
+    }
     if (end == END_STOPPED && is_overwritten(run))
         mark_outputs(run);
     if (save(run, &error) != ONWARD_OK ||

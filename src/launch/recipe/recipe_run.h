@@ -6,6 +6,7 @@
  *     has_stopped, is_finished
  *     marks, output_bytes   the outputs before the task; with `after_stop`, at the last such stop
  *     closed_ns   see restart_set.h
+ *     stopped_ns  the time of the last orderly stop's restart
  *     stop_s      the longest time that the code has needed to stop
  *
  * See doc/developers/recipes.md. */

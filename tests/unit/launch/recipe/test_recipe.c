@@ -200,9 +200,13 @@ START_TEST(only_the_tasks_own_checkpoint_replaces_the_users)
     put("a [1].cpt", "new");
     ck_assert_int_eq(recipe_run_end(&run, 1, 0.5, 60), END_STOPPED);
     ck_assert_str_eq(next_line(), "gmx mdrun -deffnm a [1] -v -cpi a [1].cpt");
+    ck_assert_uint_eq(json_array_size(run.warnings), 0);
     put("a [1].cpt", "newer");
     put("a [1].log", "Started mdrun\nRun time exceeded\n");
     ck_assert_int_eq(recipe_run_end(&run, 0, 0, 60), END_STOPPED);
+    put("a [1].cpt", "of another run");
+    next_line();
+    HAS(json_string_value(json_array_get(run.warnings, 0)), "have changed since the stop");
     put("a [1].log", "Started mdrun\nRun time exceeded\nStarted mdrun\n");
     ck_assert_int_eq(recipe_run_end(&run, 0, 0, 60), END_FINISHED);
 }
