@@ -91,6 +91,14 @@ def test_other_writing_is_a_warning(task, where, name):
     assert [f"{name} lacks the line" in each for each in again.warnings] == [True]
 
 
+def test_resume_with_a_new_log_misses_no_line(task):
+    made = task("shapes_check.ordinary")
+    made.start(saves=never, stop=20)
+    (made.work.parent / "work.out").write_text("")
+    again = made.start(20, never)
+    assert (again.difference, again.status, again.warnings) == (None, 0, [])
+
+
 def test_stop_among_the_witness_steps_of_a_stop(task):
     made = task("shapes_check.ordinary")
     expected = made.run_plain()

@@ -1,6 +1,7 @@
 #!/bin/sh
 # A program with the block, built with MPICH, runs under onward srun. It loses a node, and is then preempted at random moments without
 # losing a step. Its own handlers would end it early. It prints what it does under MPICH's mpiexec. ROUNDS repeats the preemption.
+# The job does not append to its log, so onward keeps the earlier lines.
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
 : "${MPICH:=$builddir/mpich/bin}"
@@ -12,7 +13,7 @@ MPICH_CC=gcc "$MPICH/mpicc" -O1 -I"$srcdir/include" "$srcdir/tests/mpi/programs/
 right=$(UCX_TLS=self,sm "$MPICH/mpiexec.hydra" -n 2 "$work/worldly" gentle "$work" </dev/null)
 
 is_saved_and_on() { status_is block '.state == "running" and .step > .checkpoint_step + 3 and .step > '"$1"; }
-submit block -N 3 --ntasks-per-node=1 -c 2 --no-kill --open-mode=append <<END
+submit block -N 3 --ntasks-per-node=1 -c 2 --no-kill <<END
 export UCX_TLS=self,tcp
 onward srun --task block -N 2 -n 2 --mpi=pmi2 ./worldly gentle '$work/hurry'
 END
@@ -40,4 +41,6 @@ for round in $(seq "${ROUNDS:-1}"); do
 done
 job_ends 300 "$job" COMPLETED 0:0
 [ "$(grep '^2 ranks, ' "$work/block.log")" = "$right" ] || fail "the program has not printed $right"
+grep -q 'block.log has been emptied' "$work/block.log" && grep -q 'was lost with rank' "$work"/block/logs/until-*.block.log ||
+    fail "the log of the first allocation is gone"
 nothing_runs

@@ -16,6 +16,7 @@ static const struct site_launcher launchers[] = {
      .nodes_options = LIST("--nodelist", "-w"),
      .node_count_options = LIST("--nodes", "-N"),
      .task_count_options = LIST("--ntasks", "-n"),
+     .placing_options = LIST("--relative", "-r", "--exclude", "-x", "--nodefile", "-F"),
      .node_variables = LIST("SLURM_JOB_NODELIST", "SLURM_NODELIST"),
      .again_options = LIST("--overlap", "--open-mode=append"),
      .export_option = "--export",

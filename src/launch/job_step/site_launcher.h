@@ -13,6 +13,8 @@ struct site_launcher {
      * have all spellings, and onward writes the first. A launcher without nodes_options takes no
      * spare. */
     const char *const *nodes_options, *const *node_count_options, *const *task_count_options;
+    /* Further options that choose nodes. With this list, nodes_options may name only some nodes. */
+    const char *const *placing_options;
     const char *const *node_variables; /* These list the job's nodes, and get the healthy ones. */
 
     const char *const *again_options; /* for each start that replaces another */

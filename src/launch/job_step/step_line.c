@@ -145,6 +145,44 @@ static void add_count(const struct step_line_plan *plan, const char *const *opti
     texts_add(words, "%u", count);
 }
 
+static bool is_of_host(const char *pair)
+{
+    static const char *const of_host[] = {"SLURM", "PBS_", "LSB_", "HOSTNAME=", "HOST=", NULL};
+    return begins_with_any(pair, of_host);
+}
+
+static bool has_name(const struct texts *texts, const struct texts *names)
+{
+    for (uint32_t i = 0; i < texts->count; i++)
+        for (const char *at = texts->at[i]; *at && !is_of_host(texts->at[i]); at++)
+            if (find_rename(names, texts->at[i], at))
+                return true;
+    return false;
+}
+
+/* Slurm deals the nodes to a job's steps in turns, and onward's own steps take turns too. A step on
+ * some of the nodes may thus lack the first one, at which its ranks are told to meet. */
+static bool needs_first_node(const struct step_line_plan *plan)
+{
+    const struct site_launcher *launcher = plan->launcher;
+    uint32_t command = step_line_find_command(launcher, plan->line);
+    long node_count = 0;
+    if (plan->nodes || !launcher->placing_options || plan->renames->count == 0 ||
+        texts_get(plan->environment, "SLURM_HOSTFILE"))
+        return false;
+    for (uint32_t at = 1; at < command; at++) {
+        if (take_any(plan->line, &at, launcher->nodes_options) ||
+            take_any(plan->line, &at, launcher->placing_options))
+            return false;
+        for (const char *const *name = launcher->node_count_options; *name; name++) {
+            const char *value = take_value(plan->line, &at, *name);
+            node_count = value ? strtol(value, NULL, 10) : node_count;
+        }
+    }
+    return node_count > 1 &&
+           (has_name(plan->line, plan->renames) || has_name(plan->environment, plan->renames));
+}
+
 /* onward's options come first, so that the user's win. The counts are needed once the batch system
  * has taken a node from the job, because the job's variables then ask for too much. */
 static void add_own_options(const struct step_line_plan *plan, struct texts *words)
@@ -152,6 +190,9 @@ static void add_own_options(const struct step_line_plan *plan, struct texts *wor
     const struct site_launcher *launcher = plan->launcher;
     for (const char *const *each = launcher->again_options; plan->is_again && each && *each; each++)
         texts_add(words, "%s", *each);
+    if (needs_first_node(plan))
+        texts_add(words, "%s=%s", launcher->nodes_options[0],
+                  strchr(plan->renames->at[0], '=') + 1);
     if (!plan->nodes || !launcher->nodes_options)
         return;
     texts_add(words, "%s", launcher->nodes_options[0]);
@@ -226,12 +267,11 @@ static void build_words(const struct step_line_plan *plan, struct step_line *lin
 
 static void build_environment(const struct step_line_plan *plan, struct step_line *line)
 {
-    static const char *const of_host[] = {"SLURM", "PBS_", "LSB_", "HOSTNAME=", "HOST=", NULL};
     const struct site_launcher *launcher = plan->launcher;
     struct texts *environment = &line->environment;
     for (uint32_t i = 0; i < plan->environment->count; i++) {
         const char *pair = plan->environment->at[i];
-        bool renames = plan->nodes && plan->renames_variables && !begins_with_any(pair, of_host);
+        bool renames = plan->nodes && plan->renames_variables && !is_of_host(pair);
         add_renamed(line, environment, renames ? plan->renames : NULL, pair);
     }
     for (const char *const *name = launcher->node_variables; plan->nodes && name && *name; name++)

@@ -13,7 +13,8 @@ struct step_line_plan {
     const struct texts *line, *environment; /* the user's */
     bool is_again;                          /* Another start of the step has run before. */
 
-    /* NULL leaves the choice of nodes to the launcher. The others are then unused. */
+    /* NULL leaves the choice of nodes to the launcher. `renames` then has the names of the job's
+     * first node, with itself as NEW, and the others are unused. */
     const char *nodes;               /* with commas */
     const char *healthy_nodes;       /* these, and then the spares */
     uint32_t node_count, task_count; /* 0: not known */

@@ -119,6 +119,16 @@ void step_record_note_line_nodes(struct step_record *record, const struct places
     }
 }
 
+struct texts step_record_list_names(const struct place *place)
+{
+    char text[NODE_TEXT_BYTES], *rest;
+    struct texts names = {.at = NULL};
+    describe_node(place, text);
+    for (const char *name = strtok_r(text, " ", &rest); name; name = strtok_r(NULL, " ", &rest))
+        texts_add(&names, "%s=%s", name, name);
+    return names;
+}
+
 /* The nodes of a cluster list their networks in the same order. */
 struct texts step_record_list_renames(const struct step_record *record, const struct places *places)
 {

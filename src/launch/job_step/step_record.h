@@ -29,6 +29,8 @@ bool step_record_find_python(const char *run, char *path, size_t path_bytes);
 
 /* Takes the present nodes as those that the line was written for. */
 void step_record_note_line_nodes(struct step_record *record, const struct places *places);
+/* Returns NAME=NAME for the name and each address of a node. */
+struct texts step_record_list_names(const struct place *place);
 /* Returns OLD=NEW for each name and address of those nodes that differs now. */
 struct texts step_record_list_renames(const struct step_record *record,
                                       const struct places *places);

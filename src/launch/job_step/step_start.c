@@ -167,6 +167,8 @@ static bool build_line(struct job_step *step, const struct texts *given, bool is
     char *healthy_nodes = is_directed ? list_nodes(step, true) : NULL;
     if (is_directed)
         renames = step_record_list_renames(&step->record, step->task->places);
+    else if (step->is_usable[0])
+        renames = step_record_list_names(&step->task->places->list[0]);
     struct texts words = take_first_versions(step, given, &environment);
     for (const char *const *name = passed_variables; *name; name++)
         if (getenv(*name))

@@ -66,6 +66,8 @@ class Judge:
         if found:
             lost = [name for aspect, (name, _, _) in _ASPECTS.items() if aspect in self._varying]
             later = "" if "loss" in self._varying else ", and compares only the first loss behind it"
+            if "rate" in found:
+                later += ". If you have edited the rate, print it: StepLR and its like keep the saved one"
             self._start.warn(f"the script has other {lost[0]} when it repeats its step 1, before anything is "
                              f"restored. So onward cannot compare {', '.join(lost)} after a restore{later}")
 

@@ -87,8 +87,9 @@ class Written:
         notes.write(self._path, {"origin": origin, "step": step, "output": output, "files": texts})
 
     def expect(self, origin: List[int], sizes: Sequence[int]) -> None:
-        """`sizes` are those of the logs at the saved step."""
+        """`sizes` are those of the logs at the saved step. A resume may have a new log, which is shorter."""
         noted = notes.read(self._path)
+        sizes = [min(each) for each in zip(sizes, self._start.output.sizes())]
         self._expected, self._sizes = noted if noted and noted["origin"] == origin else None, sizes
         clocks.was_read = False
 

@@ -131,6 +131,12 @@ static const struct {
      "/runs/t,/l"},
     {"srun|sh", "PYXIS_CONTAINER_IMAGE=i|PYXIS_CONTAINER_MOUNTS=/runs:/w", false,
      "srun|--container-mounts=/runs:/w,/runs/t,/l|sh", "ONWARD_JOB_STEP", "/runs/t/job_step/1"},
+    {"srun|-N2|sh|n0:29500", "A=b", false, "srun|--nodelist=n0|-N2|sh|n0:29500", "A", "b"},
+    {"srun|--nodes|2|sh", "A=10.0.0.9", false, "srun|--nodelist=n0|--nodes|2|sh", "A", "10.0.0.9"},
+    {"srun|-N2|sh|n01|logs/n0", "SLURMD_NODENAME=n0", false, "srun|-N2|sh|n01|logs/n0",
+     "SLURMD_NODENAME", "n0"},
+    {"srun|-N1|sh|n0", "A=b", false, "srun|-N1|sh|n0", "A", "b"},
+    {"srun|-N2|-x|n0|sh", "A=b", false, "srun|-N2|-x|n0|sh", "A", "b"},
 };
 
 START_TEST(the_line_changes_only_where_it_must)
@@ -138,7 +144,8 @@ START_TEST(the_line_changes_only_where_it_must)
     char text[1024];
     struct step_line line;
     struct texts given = split(lines[_i].given), variables = split(lines[_i].variables);
-    struct texts renames = split("n1=n2|10.0.0.1=10.0.0.2|n2=n3");
+    struct texts renames =
+        split(lines[_i].is_moved ? "n1=n2|10.0.0.1=10.0.0.2|n2=n3" : "n0=n0|10.0.0.9=10.0.0.9");
     struct step_line_plan plan = {.launcher = site_launcher_find("srun"),
                                   .line = &given,
                                   .environment = &variables,
