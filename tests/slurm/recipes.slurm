@@ -25,6 +25,8 @@ cp2k() {
 openfoam() {
     line='icoFoam -parallel' plugin=pmi2 progress='ls processor0 | grep -c "^0\."' variables="WM_PROJECT_DIR=$CODES_DIR/openfoam FOAM_API=2412 FI_PROVIDER=tcp"
     exact='processor0/0.0625/U processor1/0.0625/U processor0/0.0625/p processor1/0.0625/p' near='' prepare='blockMesh && decomposePar'
+    # A rank that is held in OpenFOAM's own vote on the signal stops alone. onward then kills the others, and the files must still be right.
+    has_stopped='stopped within'
 }
 lammps() {
     line='lmp -in melt.in' progress='cat melt.dump | wc -c' variables='' exact='' near=melt.dump prepare=true
@@ -54,11 +56,11 @@ meets_limit() { # NUMBER
     await 200 said "asking ${line%% *} to stop" "$1"
     [ "$code" != cp2k ] || while [ $(($(date +%s) - held_at)) -le 20 ]; do sleep 1; done # CP2K looks only that often.
     signal_ranks CONT
-    await 100 said 'has stopped within' "$1"
+    await 100 said "$has_stopped" "$1"
 }
 list_energies() {
     case $code in
-    espresso) grep '^!' "$1/md.out" ;;
+    espresso) awk '/^!/ { energy = $0 } /Entering Dynamics/ { print energy, $NF }' "$1/md.out" ;; # pw.x may stop between the two.
     cp2k) cut -c1-105 "$1/argon-1.ener" ;;
     esac >"$1/energies"
 }
@@ -71,7 +73,7 @@ is_near() {
 
 mkdir "$work/cases"
 for code in ${CODES:-gromacs espresso cp2k openfoam lammps}; do
-    plugin=pmix
+    plugin=pmix has_stopped='has stopped within'
     $code
     settings="export PATH=\$PATH:$CODES_DIR/$code/bin OMP_NUM_THREADS=1 OMPI_MCA_mpi_yield_when_idle=1 OMPI_MCA_pml=ob1 OMPI_MCA_btl=tcp,self $variables"
     cp -r "$inputs/$code" "$work/cases/$code"

@@ -300,7 +300,9 @@ static void take_event(void *context, const json_t *logged)
     health_see_event(&s->health, event);
     detector_event(&s->monitor.detector, event);
     rank_ends_take_event(&s->cause.ends, &s->task, event);
-    monitor_show_event(&s->monitor, event);
+    /* The members write no checkpoint of a code with a recipe, whose stop has a line of its own. */
+    if (!step_recipe_is_used(&s->job_step) || !strstr(event_text(event, "text"), "(--end-time)"))
+        monitor_show_event(&s->monitor, event);
     json_decref(event);
 }
 
