@@ -2,12 +2,14 @@
 #include "launch/recipe/output_cut.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "store/inputs/content.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
@@ -124,7 +126,32 @@ static int cut_frames(const struct recipe_use *use, const json_t *item, const ch
     return code;
 }
 
-int output_cut(const struct recipe_use *use, const json_t *marks, bool is_back, struct error *error)
+int output_cut_keep(const char *path, int64_t size, const char *folder, struct pulse pulse,
+                    struct error *error)
+{
+    char real[PATH_MAX], cut[PATH_MAX], copy[2 * PATH_MAX];
+    int code = file_join(cut, sizeof cut, folder, "cut", error);
+    if (code == ONWARD_OK)
+        code = file_make_directories(cut, error);
+    if (code != ONWARD_OK)
+        return code;
+    snprintf(copy, sizeof copy, "%s/%.200s.%.3f", cut,
+             realpath(path, real) ? strrchr(real, '/') + 1 : "output", clock_since_1970_s());
+    int from = open(path, O_RDONLY | O_CLOEXEC);
+    int to = from < 0 ? -1 : open(copy, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (to < 0 || lseek(to, 0, SEEK_END) < 0 || lseek(from, size, SEEK_SET) != size ||
+        !kept_files_pour(from, to, pulse))
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "copying the end of %.300s to %.300s",
+                               path, copy);
+    if (from >= 0)
+        close(from);
+    if (to >= 0)
+        close(to);
+    return code;
+}
+
+int output_cut(const struct recipe_use *use, const json_t *marks, bool is_back, const char *folder,
+               struct pulse pulse, struct error *error)
 {
     json_t *outputs = output_cut_list(use), *item;
     const char *path;
@@ -140,6 +167,8 @@ int output_cut(const struct recipe_use *use, const json_t *marks, bool is_back, 
         off_t size = is_back ? json_integer_value(json_array_get(mark, 0)) : status.st_size;
         if (!is_back)
             code = cut_frames(use, item, path, &size, error);
+        if (code == ONWARD_OK && size < status.st_size)
+            code = output_cut_keep(path, size, folder, pulse, error);
         if (code == ONWARD_OK && size < status.st_size && truncate(path, size) != 0)
             code = error_set_errno(error, ONWARD_ERR_IO, errno, "cutting %.500s", path);
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "launch/recipe/output_cut.h"
 #include "store/io/file.h"
 
 static const struct pulse no_pulse = {.beat = NULL};
@@ -95,10 +96,13 @@ int64_t own_output_bytes(void)
     return fstat(STDOUT_FILENO, &status) == 0 ? status.st_size : 0;
 }
 
-int own_output_cut(int64_t size, struct error *error)
+int own_output_cut(int64_t size, const char *folder, struct error *error)
 {
-    if (size >= own_output_bytes() ||
-        (ftruncate(STDOUT_FILENO, size) == 0 && lseek(STDOUT_FILENO, size, SEEK_SET) == size))
+    if (size >= own_output_bytes())
         return ONWARD_OK;
-    return error_set_errno(error, ONWARD_ERR_IO, errno, "cutting the standard output");
+    int code = output_cut_keep("/proc/self/fd/1", size, folder, no_pulse, error);
+    if (code == ONWARD_OK &&
+        (ftruncate(STDOUT_FILENO, size) != 0 || lseek(STDOUT_FILENO, size, SEEK_SET) != size))
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "cutting the standard output");
+    return code;
 }

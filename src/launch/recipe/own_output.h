@@ -18,6 +18,6 @@ int own_output_keep(const char *folder, struct error *error);
 void own_output_forget(const char *folder);
 
 int64_t own_output_bytes(void);
-int own_output_cut(int64_t size, struct error *error);
+int own_output_cut(int64_t size, const char *folder, struct error *error);
 
 #endif

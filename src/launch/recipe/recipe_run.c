@@ -246,9 +246,10 @@ int recipe_run_prepare(struct recipe_run *run, struct recipe_start *start, struc
     bool is_back = is_overwritten(run) || !*run->restart.path;
     /* Even an orderly stop may leave frames behind the code's last restart. */
     if (code == ONWARD_OK && (recipe_run_is(run, "is_running") || !is_back))
-        code = output_cut(&run->use, json_object_get(run->state, "marks"), is_back, error);
+        code = output_cut(&run->use, json_object_get(run->state, "marks"), is_back, run->folder,
+                          run->pulse, error);
     if (code == ONWARD_OK && recipe_run_is(run, "is_running") && is_back && run->owns_output)
-        code = own_output_cut(event_number(run->state, "output_bytes"), error);
+        code = own_output_cut(event_number(run->state, "output_bytes"), run->folder, error);
     if (code == ONWARD_OK) /* A stop file of an earlier run would end this one at once. */
         code = remove_stop_file(run, error);
     if (code == ONWARD_OK)

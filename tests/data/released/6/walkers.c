@@ -1,4 +1,5 @@
-/* A program with the block of 0.6, whose ranks have state of different and changing sizes. Prints the total of then. */
+/* A program with the block of 0.6, whose ranks have state of different and changing sizes. Prints
+ * the total of then. */
 #include <mpi.h>
 #include <stdio.h>
 #include <stdlib.h>
