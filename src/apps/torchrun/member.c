@@ -166,6 +166,23 @@ static void take_error(struct member *member)
         start_again(member);
 }
 
+/* Returns the newest step that the rank has passed without asking, or 0. */
+static int64_t passed_step(const struct member *member)
+{
+    return member->process->counter ? atomic_load(&member->process->counter->passed) : 0;
+}
+
+/* The members trail their ranks, and the report of a failure is to name the rank's own step. */
+static void catch_up(struct member *member)
+{
+    struct onward *ow = member->ow;
+    if (passed_step(member) <= ow->complete_step)
+        return;
+    own_state_skip_to(ow, passed_step(member) + 1);
+    mark_step(ow, ow->complete_step);
+    worker_report(ow);
+}
+
 /* An error before the first step would come again, unless the user expects otherwise. */
 static void look_at_end(struct member *member)
 {
@@ -173,6 +190,7 @@ static void look_at_end(struct member *member)
     if (!member->process->has_ended || member->is_stopped ||
         (result->exit_status == 0 && result->signal == 0))
         return;
+    catch_up(member);
     if (result->signal == SIGKILL)
         room_note_kill(&member->room);
     double wait_s = others_first_s - (member->failed_s > 0 ? clock_now_s() - member->failed_s : 0);
@@ -259,12 +277,6 @@ static void set_limit(const struct member *member)
         limit = INT64_MAX;
     atomic_store(&member->process->counter->limit,
                  ordered > ow->complete_step && ordered < limit ? ordered : limit);
-}
-
-/* Returns the newest step that the rank has passed without asking, or 0. */
-static int64_t passed_step(const struct member *member)
-{
-    return member->process->counter ? atomic_load(&member->process->counter->passed) : 0;
 }
 
 /* Returns false once the task has ended. */

@@ -143,6 +143,7 @@ static void take_signal_of_steps(struct task *task, int number)
 /* The controller is told at each answer, since one that takes over knows only the first limit. */
 static void take_end_time(struct task *task, double job_end_s)
 {
+    static const double endless_s = 1e9;
     const struct supervisor *supervisor = &task->supervisor;
     struct run_request request = {.request = "end-time",
                                   .end_time_s = job_end_s - task->settings->job.lead_s};
@@ -150,7 +151,10 @@ static void take_end_time(struct task *task, double job_end_s)
     char text[32];
     if (request.end_time_s == task->end_time_s && task->end_time_s == task->settings->end_time_s)
         return;
-    if (request.end_time_s != task->end_time_s && !supervisor->stop.is_asked)
+    bool is_news = request.end_time_s != task->end_time_s && !supervisor->stop.is_asked;
+    if (is_news && left_s > endless_s)
+        task_say(task, "onward: the job has no time limit any more");
+    else if (is_news)
         task_say(task, "onward: the job's time limit has changed: %.0f s are left", left_s);
     task->end_time_s = request.end_time_s;
     task_tell(task, (struct supervisor_event){.type = SUPERVISOR_JOB_END, .linger_s = left_s});
