@@ -394,6 +394,8 @@ START_TEST(a_chunk_of_an_absurd_size_is_bad_input)
 {
     const uint32_t absurd = 0xe0000000;
     size_t size;
+    if (getenv("QEMU_LD_PREFIX"))
+        return; /* qemu-user ignores a limit of memory. */
     if (HAS_ADDRESS_SANITIZER)
         return; /* it has taken more memory than any limit leaves */
     make_kind(in_scratch("d.h5"), 1);
@@ -419,6 +421,8 @@ START_TEST(a_shortage_of_memory_is_not_bad_input)
     int32_t y = 0;
     struct shape shape = good();
     struct reader *reader = NULL;
+    if (getenv("QEMU_LD_PREFIX"))
+        return; /* qemu-user ignores a limit of memory. */
     if (HAS_ADDRESS_SANITIZER)
         return;
     shape.chunk_rows = ROWS;
