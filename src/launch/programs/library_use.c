@@ -174,11 +174,25 @@ static void find_mpich(void *is_found, const char *name, const char *path)
     *(bool *)is_found |= begins_with_any(name, names);
 }
 
+/* Most words name other programs, and listing their libraries would take a process each. */
+static bool may_use_mpi(const char *path)
+{
+    size_t size = 0;
+    void *bytes = map_file(path, &size);
+    if (bytes == MAP_FAILED)
+        return false;
+    bool is_named = memmem(bytes, size, "libmpi", strlen("libmpi")) ||
+                    memmem(bytes, size, "libonward", strlen("libonward"));
+    munmap(bytes, size);
+    return is_named;
+}
+
 static bool loads(const char *word, library_visitor *find)
 {
     char path[PATH_MAX];
     bool is_found = false;
-    if (*word != '-' && find_program(word, path, sizeof path, NULL) == ONWARD_OK)
+    if (*word != '-' && find_program(word, path, sizeof path, NULL) == ONWARD_OK &&
+        may_use_mpi(path))
         library_visit(path, NULL, find, &is_found);
     return is_found;
 }

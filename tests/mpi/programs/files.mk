@@ -25,7 +25,8 @@ dist_noinst_DATA = tests/data/released/1/onward.h tests/data/released/1/power.c 
 	tests/data/released/3/power.c tests/data/released/3/power.h \
 	tests/data/released/4/onward.h tests/data/released/4/onward_keep.h \
 	tests/data/released/4/onward_world.h tests/data/released/4/walkers.c \
-	tests/data/released/4/power.c tests/data/released/4/power.h
+	tests/data/released/4/power.c tests/data/released/4/power.h \
+	tests/data/released/6/onward_world.h tests/data/released/6/walkers.c
 # Programs that use the library wrongly.
 noinst_PROGRAMS += mistaken
 mistaken_CPPFLAGS = $(trial_CPPFLAGS)
