@@ -133,7 +133,11 @@ static double compare_files(const char *expected, const char *got)
     FILE *one = fopen(expected, "re"), *other = fopen(got, "re");
     bool is_same = true, is_binary = false;
     int a = 0, b = 1;
-    while (one && other && ((a = getc(one)) != EOF) & ((b = getc(other)) != EOF)) {
+    while (one && other) {
+        a = getc(one);
+        b = getc(other);
+        if (a == EOF || b == EOF)
+            break;
         is_same &= a == b;
         is_binary |= a == 0;
     }

@@ -158,8 +158,11 @@ START_TEST(a_late_failure_earns_a_restart_only_if_a_host_was_lost)
     static struct monitor monitor = {.task = &task, .mpirun = &mpirun};
     const struct plain_settings settings = {.final_statuses = ""};
     struct plain plain = {.task = &task, .mpirun = &mpirun, .settings = &settings, .opened = true};
-    struct cause cause = {
-        .task = &task, .monitor = &monitor, .yield = &(struct yield){.cause = ""}};
+    static struct job_step no_step;
+    struct cause cause = {.job_step = &no_step,
+                          .task = &task,
+                          .monitor = &monitor,
+                          .yield = &(struct yield){.cause = ""}};
     bool has_lost_host = _i == 1;
     struct budget budget = {.max = 1};
     monitor.plain = &plain;
