@@ -88,7 +88,9 @@ static int replace(struct changing *changing, const json_t *change)
         copied = (size_t)match.groups[0].rm_eo;
         has_match = true;
     }
-    bool is_written = stream && (fputs(old + copied, stream) >= 0) & (fclose(stream) == 0);
+    bool is_written = stream && fputs(old + copied, stream) >= 0;
+    if (stream && fclose(stream) != 0)
+        is_written = false;
     regfree(&compiled);
     free(bare);
     free(has_match ? changing->text : text);
