@@ -160,27 +160,51 @@ static bool has_name(const struct texts *texts, const struct texts *names)
     return false;
 }
 
-/* Slurm deals the nodes to a job's steps in turns, and onward's own steps take turns too. A step on
- * some of the nodes may thus lack the first one, at which its ranks are told to meet. */
-static bool needs_first_node(const struct step_line_plan *plan)
+/* Slurm deals the nodes to a job's steps in turns, and onward's own steps take turns too. Returns
+ * how many of the job's first nodes the step asks for. A step on most of the nodes gets those that
+ * it would get without onward. A smaller one may run beside others, and gets only a node that it
+ * names. */
+static long count_first_nodes(const struct step_line_plan *plan)
 {
     const struct site_launcher *launcher = plan->launcher;
     uint32_t command = step_line_find_command(launcher, plan->line);
     long node_count = 0;
-    if (plan->nodes || !launcher->placing_options || plan->renames->count == 0 ||
+    if (plan->nodes || !launcher->placing_options || plan->job_nodes->count == 0 ||
         texts_get(plan->environment, "SLURM_HOSTFILE"))
-        return false;
+        return 0;
     for (uint32_t at = 1; at < command; at++) {
         if (take_any(plan->line, &at, launcher->nodes_options) ||
             take_any(plan->line, &at, launcher->placing_options))
-            return false;
+            return 0;
         for (const char *const *name = launcher->node_count_options; *name; name++) {
             const char *value = take_value(plan->line, &at, *name);
-            node_count = value ? strtol(value, NULL, 10) : node_count;
+            if (value) /* A range or a suffix leaves the choice to the launcher. */
+                node_count = value[strspn(value, "0123456789")] ? 0 : strtol(value, NULL, 10);
         }
     }
+    if (node_count >= (long)plan->job_nodes->count)
+        return 0;
+    if (2 * node_count > (long)plan->job_nodes->count)
+        return node_count;
     return node_count > 1 &&
            (has_name(plan->line, plan->renames) || has_name(plan->environment, plan->renames));
+}
+
+static void add_first_nodes(const struct step_line_plan *plan, struct texts *words)
+{
+    long count = count_first_nodes(plan);
+    char *list = NULL;
+    size_t size;
+    if (count == 0)
+        return;
+    FILE *stream = open_memstream(&list, &size);
+    for (long i = 0; stream && i < count; i++)
+        fprintf(stream, "%s%s", i > 0 ? "," : "", plan->job_nodes->at[i]);
+    if (stream && fclose(stream) == 0)
+        texts_add(words, "%s=%s", plan->launcher->nodes_options[0], list);
+    else
+        words->lacks_memory = true;
+    free(list);
 }
 
 /* onward's options come first, so that the user's win. The counts are needed once the batch system
@@ -190,9 +214,7 @@ static void add_own_options(const struct step_line_plan *plan, struct texts *wor
     const struct site_launcher *launcher = plan->launcher;
     for (const char *const *each = launcher->again_options; plan->is_again && each && *each; each++)
         texts_add(words, "%s", *each);
-    if (needs_first_node(plan))
-        texts_add(words, "%s=%s", launcher->nodes_options[0],
-                  strchr(plan->renames->at[0], '=') + 1);
+    add_first_nodes(plan, words);
     if (!plan->nodes || !launcher->nodes_options)
         return;
     texts_add(words, "%s", launcher->nodes_options[0]);

@@ -21,6 +21,8 @@ struct step_line_plan {
     const struct texts *renames;     /* OLD=NEW for names and addresses */
     bool renames_variables;          /* The environment is as old as the line. */
 
+    const struct texts *job_nodes; /* in the order of the job; empty if one is not usable */
+
     const char *folder; /* of the step; see base/job_step.h */
     const char *entry, *entry_library, *files_library;
     const char *mounts; /* the paths that a container needs, with commas */

@@ -157,6 +157,19 @@ static struct texts take_first_versions(const struct job_step *step, const struc
     return words;
 }
 
+static struct texts list_job_nodes(const struct job_step *step)
+{
+    struct texts names = {.at = NULL};
+    for (uint32_t host = 0; host < step->task->places->count; host++) {
+        if (!step->is_usable[host]) {
+            texts_clear(&names);
+            break;
+        }
+        texts_add(&names, "%s", step->task->places->list[host].host.name);
+    }
+    return names;
+}
+
 static bool build_line(struct job_step *step, const struct texts *given, bool is_directed,
                        struct step_line *line)
 {
@@ -174,6 +187,7 @@ static bool build_line(struct job_step *step, const struct texts *given, bool is
         if (getenv(*name))
             texts_set(&environment, *name, "%s", getenv(*name));
     step_recipe_set_variables(step, &environment);
+    struct texts job_nodes = list_job_nodes(step);
     char mounts[6 * PATH_MAX];
     list_mounts(step, mounts, sizeof mounts);
     struct step_line_plan plan = {.launcher = settings->launcher,
@@ -185,6 +199,7 @@ static bool build_line(struct job_step *step, const struct texts *given, bool is
                                   .node_count = step->record.layout.node_count,
                                   .task_count = step->record.layout.task_count,
                                   .renames = &renames,
+                                  .job_nodes = &job_nodes,
                                   .renames_variables =
                                       !settings->is_resumed || succession->won.term > 0,
                                   .folder = step->start.folder,
@@ -193,13 +208,14 @@ static bool build_line(struct job_step *step, const struct texts *given, bool is
                                   .entry_library = settings->entry_library,
                                   .files_library = settings->files_library};
     bool is_built = step_line_build(&plan, line) && !environment.lacks_memory &&
-                    !renames.lacks_memory && !words.lacks_memory &&
+                    !renames.lacks_memory && !words.lacks_memory && !job_nodes.lacks_memory &&
                     is_directed == (plan.nodes != NULL);
     if (is_built && line->is_renamed)
         tell_renames(step, &renames);
     texts_clear(&environment);
     texts_clear(&renames);
     texts_clear(&words);
+    texts_clear(&job_nodes);
     free(nodes);
     free(healthy_nodes);
     return is_built;

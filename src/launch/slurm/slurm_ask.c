@@ -83,6 +83,8 @@ static const char *ask_field(const char *format)
 const char *slurm_ask_state(void)
 {
     const char *state = ask_field("%T");
+    if (state && !strcmp(state, "SIGNALING")) /* It runs, and a signal waits for a dead node. */
+        return "RUNNING";
     return state && *state ? state : NULL;
 }
 

@@ -120,7 +120,8 @@ enum batch_preemption slurm_find_preemption(void)
         "echo \"$mode\" | grep -qi requeue && echo \"$config\" | value MaxBatchRequeue";
     char partition[256], quality[256];
     if (!show_job() || !*read_field("PreemptTime", " \n") ||
-        strcmp(read_field("JobState", " \n"), "RUNNING") != 0 ||
+        !is_one_of(read_field("JobState", " \n"),
+                   (const char *const[]){"RUNNING", "SIGNALING", NULL}) ||
         *read_field("Requeue", " \n") != '1')
         return PREEMPTION_NONE;
     long ends = atol(read_field("BatchFlag", " \n")); /* This counts from 1. */

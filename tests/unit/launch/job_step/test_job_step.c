@@ -135,6 +135,9 @@ static const struct {
     {"srun|--nodes|2|sh", "A=10.0.0.9", false, "srun|--nodelist=n0|--nodes|2|sh", "A", "10.0.0.9"},
     {"srun|-N2|sh|n01|logs/n0", "SLURMD_NODENAME=n0", false, "srun|-N2|sh|n01|logs/n0",
      "SLURMD_NODENAME", "n0"},
+    {"srun|-N3|sh", "A=b", false, "srun|--nodelist=n0,n1,n2|-N3|sh", "A", "b"},
+    {"srun|-N3-4|sh", "A=b", false, "srun|-N3-4|sh", "A", "b"},
+    {"srun|-N4|sh|n0", "A=b", false, "srun|-N4|sh|n0", "A", "b"},
     {"srun|-N1|sh|n0", "A=b", false, "srun|-N1|sh|n0", "A", "b"},
     {"srun|-N2|-x|n0|sh", "A=b", false, "srun|-N2|-x|n0|sh", "A", "b"},
 };
@@ -146,7 +149,9 @@ START_TEST(the_line_changes_only_where_it_must)
     struct texts given = split(lines[_i].given), variables = split(lines[_i].variables);
     struct texts renames =
         split(lines[_i].is_moved ? "n1=n2|10.0.0.1=10.0.0.2|n2=n3" : "n0=n0|10.0.0.9=10.0.0.9");
-    struct step_line_plan plan = {.launcher = site_launcher_find("srun"),
+    struct texts job_nodes = split("n0|n1|n2|n3");
+    struct step_line_plan plan = {.job_nodes = &job_nodes,
+                                  .launcher = site_launcher_find("srun"),
                                   .line = &given,
                                   .environment = &variables,
                                   .is_again = lines[_i].is_moved,
@@ -171,6 +176,7 @@ START_TEST(the_line_changes_only_where_it_must)
     texts_clear(&given);
     texts_clear(&variables);
     texts_clear(&renames);
+    texts_clear(&job_nodes);
 }
 END_TEST
 
