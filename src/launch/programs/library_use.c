@@ -120,7 +120,7 @@ bool library_is_users(const char *path)
 }
 
 struct search {
-    const char *beginning;
+    const char *const *beginnings;
     bool is_found;
 };
 
@@ -128,24 +128,24 @@ static void compare(void *context, const char *name, const char *path)
 {
     struct search *search = context;
     (void)path;
-    search->is_found |= begins_with(name, search->beginning);
+    search->is_found |= begins_with_any(name, search->beginnings);
 }
 
-static bool loads_one_like(const char *path, const char *beginning)
+static bool loads_one_like(const char *path, const char *const *beginnings)
 {
-    struct search search = {.beginning = beginning};
+    struct search search = {.beginnings = beginnings};
     library_visit(path, NULL, compare, &search);
     return search.is_found;
 }
 
 bool library_of_mpi_is_used(const char *path)
 {
-    return loads_one_like(path, "libmpi");
+    return loads_one_like(path, (const char *const[]){"libmpi", NULL});
 }
 
 bool library_of_own_mpi_is_used(const char *path)
 {
-    return loads_one_like(path, "libmpi-onward.so");
+    return loads_one_like(path, (const char *const[]){"libmpi-onward.so", NULL});
 }
 
 bool library_is_used(const char *path)
@@ -158,21 +158,10 @@ bool library_of_world_is_used(const char *path)
     return uses(path, "libonward-world.so") || uses(path, "libonward-block.so");
 }
 
-static void find_block(void *is_found, const char *name, const char *path)
-{
-    (void)path;
-    *(bool *)is_found |=
-        begins_with(name, "libonward-block.so") || begins_with(name, "libonward-world.so");
-}
-
+static const char *const block_names[] = {"libonward-block.so", "libonward-world.so", NULL};
 /* The library of MPICH's ABI has the number 12. Debian and Cray give it names of their own. */
-static void find_mpich(void *is_found, const char *name, const char *path)
-{
-    static const char *const names[] = {"libmpi.so.12", "libmpich",     "libmpi_cray",
-                                        "libmpi_gnu",   "libmpi_intel", NULL};
-    (void)path;
-    *(bool *)is_found |= begins_with_any(name, names);
-}
+static const char *const mpich_names[] = {"libmpi.so.12", "libmpich",     "libmpi_cray",
+                                          "libmpi_gnu",   "libmpi_intel", NULL};
 
 /* Most words name other programs, and listing their libraries would take a process each. */
 static bool may_use_mpi(const char *path)
@@ -187,19 +176,16 @@ static bool may_use_mpi(const char *path)
     return is_named;
 }
 
-static bool loads(const char *word, library_visitor *find)
+static bool loads(const char *word, const char *const *beginnings)
 {
     char path[PATH_MAX];
-    bool is_found = false;
-    if (*word != '-' && find_program(word, path, sizeof path, NULL) == ONWARD_OK &&
-        may_use_mpi(path))
-        library_visit(path, NULL, find, &is_found);
-    return is_found;
+    return *word != '-' && find_program(word, path, sizeof path, NULL) == ONWARD_OK &&
+           may_use_mpi(path) && loads_one_like(path, beginnings);
 }
 
 char *const *library_find_block(char *const *words)
 {
-    while (*words && !loads(*words, find_block))
+    while (*words && !loads(*words, block_names))
         words++;
     return *words ? words : NULL;
 }
@@ -207,7 +193,7 @@ char *const *library_find_block(char *const *words)
 char *const *library_find_mpich_block(char *const *words)
 {
     char *const *found = library_find_block(words);
-    return found && loads(*found, find_mpich) ? found : NULL;
+    return found && loads(*found, mpich_names) ? found : NULL;
 }
 
 bool library_keep_is_used(const char *path)

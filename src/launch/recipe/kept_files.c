@@ -76,11 +76,12 @@ bool kept_files_pour(int from, int to, struct pulse pulse)
     return count == 0;
 }
 
-int kept_files_copy(const char *from, const char *to, struct pulse pulse, struct error *error)
+int kept_files_copy_end(const char *from, int64_t offset, const char *to, struct pulse pulse,
+                        struct error *error)
 {
     struct stat status;
     int in = open(from, O_RDONLY | O_CLOEXEC), out = -1;
-    if (in >= 0 && fstat(in, &status) == 0)
+    if (in >= 0 && fstat(in, &status) == 0 && lseek(in, offset, SEEK_SET) == offset)
         out = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, status.st_mode & 0777);
     bool is_done = out >= 0 && kept_files_pour(in, out, pulse) && fsync(out) == 0 &&
                    futimens(out, (struct timespec[]){status.st_atim, status.st_mtim}) == 0;
@@ -92,6 +93,11 @@ int kept_files_copy(const char *from, const char *to, struct pulse pulse, struct
     if (out >= 0)
         close(out);
     return code;
+}
+
+int kept_files_copy(const char *from, const char *to, struct pulse pulse, struct error *error)
+{
+    return kept_files_copy_end(from, 0, to, pulse, error);
 }
 
 void kept_files_forget(const char *folder)

@@ -26,6 +26,9 @@ int64_t kept_files_newest_ns(const struct recipe_use *use, char path[PATH_MAX]);
 
 /* The copy gets the time of the file, by which an unchanged one is known later. */
 int kept_files_copy(const char *from, const char *to, struct pulse pulse, struct error *error);
+/* The same for the bytes from `offset` on. */
+int kept_files_copy_end(const char *from, int64_t offset, const char *to, struct pulse pulse,
+                        struct error *error);
 /* Copies from the position of one descriptor to that of the other. Sets errno. */
 bool kept_files_pour(int from, int to, struct pulse pulse);
 

@@ -2,7 +2,6 @@
 #include "launch/recipe/output_cut.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -135,19 +134,9 @@ int output_cut_keep(const char *path, int64_t size, const char *folder, struct p
         code = file_make_directories(cut, error);
     if (code != ONWARD_OK)
         return code;
-    snprintf(copy, sizeof copy, "%s/%.200s.%.3f", cut,
+    snprintf(copy, sizeof copy, "%s/%.200s.%.6f", cut,
              realpath(path, real) ? strrchr(real, '/') + 1 : "output", clock_since_1970_s());
-    int from = open(path, O_RDONLY | O_CLOEXEC);
-    int to = from < 0 ? -1 : open(copy, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (to < 0 || lseek(to, 0, SEEK_END) < 0 || lseek(from, size, SEEK_SET) != size ||
-        !kept_files_pour(from, to, pulse))
-        code = error_set_errno(error, ONWARD_ERR_IO, errno, "copying the end of %.300s to %.300s",
-                               path, copy);
-    if (from >= 0)
-        close(from);
-    if (to >= 0)
-        close(to);
-    return code;
+    return kept_files_copy_end(path, size, copy, pulse, error);
 }
 
 int output_cut(const struct recipe_use *use, const json_t *marks, bool is_back, const char *folder,
