@@ -1,6 +1,6 @@
 """Copies all that an installed onward needs, except glibc, from an environment of conda into its lib/onward.
 
-onward's programs get the copy of Open MPI. Its libraries go into the user's programs, and so keep the site's.
+onward's programs get the copy of Open MPI. onward's libraries go into users' programs, and keep the site's.
 auditwheel cannot do this: it sees neither HDF5, which onward loads late, nor where pip puts bin and lib.
 """
 import json
@@ -56,7 +56,7 @@ def own_name(name: str) -> str:
 
 
 def find_needs(files: Iterable[pathlib.Path], tools: pathlib.Path) -> Set[str]:
-    """The libraries that these files need, directly or not. What only LEFT_OUT needs does not count."""
+    """The libraries that these files need, directly or not. The needs of LEFT_OUT do not count."""
     found: Set[str] = set()
     waiting = [name for file in files for name in needs_of(file)]
     while waiting:
