@@ -565,6 +565,8 @@ def thread_drains_generator():
     threading.Thread(target=fill, args=(batches,), daemon=True).start()
     for _ in range(STEPS):
         update(model, optimizer, ready.get())
+    while not ready.not_full._waiters:  # The count of loaded items is final only once the thread is blocked.
+        time.sleep(0.001)
     return model
 
 
