@@ -47,6 +47,8 @@ def _fork(folder, variables, work):
         os.environ.update(variables)
         for stream, name in ((1, "out"), (2, "err")):
             os.dup2(os.open(f"../{folder.name}.{name}", os.O_WRONLY | os.O_CREAT | os.O_APPEND), stream)
+        if "PIPE" in variables:  # Standard output is a pipe, as under srun.
+            os.dup2(int(variables["PIPE"]), 1)
         sys.stdout, sys.stderr = (open(stream, "w", buffering=1, closefd=False) for stream in (1, 2))
         signal.alarm(600)
         work()

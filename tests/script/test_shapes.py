@@ -1,5 +1,6 @@
 """Each shape comes back to several of its steps, and ends as it does without onward."""
 import importlib
+import os
 
 import pytest
 
@@ -94,6 +95,20 @@ def test_files_and_output_have_each_line_once(task):
     made.start(saves=lambda step: step == 17, KILL="24")
     assert made.start(17).result["value"] == expected["value"]
     assert made.text("work.out") == made.text("plain.out")
+
+
+@pytest.mark.parametrize("kills", [["24"], ["18"], ["24", "8"], ["24", "11"]])
+def test_output_into_a_pipe_has_each_line_once(task, kills):
+    """The second start may be killed in the same step as the first, or in a later one."""
+    made, (reading, writing) = task("writing"), os.pipe()
+    made.run_plain()
+    assert made.start(saves=lambda step: step == 17, KILL=kills[0], PIPE=str(writing)).status != 0
+    for kill in kills[1:]:
+        assert made.start(17, saves=lambda _: False, KILL=kill, PIPE=str(writing)).status != 0
+    assert made.start(17, PIPE=str(writing)).warnings == []
+    os.close(writing)
+    with open(reading) as pipe:
+        assert pipe.read() == made.text("plain.out")
 
 
 def test_mlflow_has_one_run(task):

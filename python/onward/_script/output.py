@@ -1,11 +1,13 @@
 """Keeps a new start from printing again what the task has printed. Such lines go to logs/rank-N.repeated."""
 import contextlib
 import ctypes
+import functools
+import io
 import os
 import re
 import stat
 import sys
-from typing import Iterator, List, Optional, Sequence, Tuple
+from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Tuple
 
 _STREAMS = (1, 2)
 _MOST_BYTES = 1 << 20
@@ -38,14 +40,63 @@ def _shape(line: bytes) -> bytes:
     return re.sub(rb"[\d\s]+", b"", line)
 
 
+class Transcript:
+    """A file with the text that Python has written to a pipe or a terminal, which nobody can read back."""
+
+    def __init__(self, path: str, stream: int, is_shown: Callable[[], bool]) -> None:
+        self.descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o666)
+        self._is_shown = is_shown
+        files = {id(each): each for each in (sys.stdout, sys.stderr, sys.__stdout__, sys.__stderr__)}
+        for file in files.values():
+            with contextlib.suppress(ValueError):  # The script has closed or detached it, or it is in memory.
+                if isinstance(file, io.TextIOWrapper) and file.fileno() == stream:
+                    self._hook(file)
+
+    def _hook(self, file: Any) -> None:
+        """A hook below the text would run under the buffer's lock, where a signal handler cannot print."""
+        plain, encoding = file.write, file.encoding
+
+        def write(text: str) -> Any:
+            count = plain(text)
+            if self._is_shown():
+                self.append(str.encode(text, encoding, "replace"))
+            return count
+
+        file.write = write
+
+    def append(self, data: bytes, write: Callable[[int, bytes], int] = os.write) -> None:
+        """`write` is bound early, since a script may print while Python finalizes its modules."""
+        try:
+            write(self.descriptor, data)
+        except OSError:  # On a full disk some lines may be shown twice.
+            pass
+
+
 class Output:
-    def __init__(self, path: str) -> None:
-        self._path = path
+    """`transcript_paths` has a path for each stream."""
+
+    def __init__(self, path: str, transcript_paths: Sequence[str]) -> None:
+        self._path, self._transcript_paths = path, transcript_paths
         self._real: List[int] = []
         self._held: List[Tuple[int, List[bytes]]] = []  # a file for each stream, and the lines already shown
 
+    @functools.cached_property
+    def _transcripts(self) -> Dict[int, Transcript]:
+        """These begin at the end of step 1, so a Python that never trains has none."""
+        made = {}
+        for stream, real, path in zip(_STREAMS, self._real or _STREAMS, self._transcript_paths):
+            with contextlib.suppress(OSError):
+                if stat.S_IFMT(os.fstat(real).st_mode) in (stat.S_IFIFO, stat.S_IFSOCK) or os.isatty(real):
+                    made[stream] = Transcript(path, stream, lambda: not self._real)
+        return made
+
+    def _list_logs(self) -> List[int]:
+        """Returns for each stream the file that has its shown text."""
+        return [self._transcripts[stream].descriptor if stream in self._transcripts else real
+                for stream, real in zip(_STREAMS, self._real or _STREAMS)]
+
     def sizes(self) -> List[int]:
-        return [os.fstat(each).st_size for each in self._real or _STREAMS]
+        return [os.fstat(each).st_size for each in self._list_logs()]
 
     def write(self, text: str) -> None:
         os.write(self._real[1] if self._real else 2, f"onward: {text}\n".encode(errors="replace"))
@@ -92,8 +143,8 @@ class Output:
     def hold_back(self, sizes: Sequence[int]) -> None:
         """Call this before the step that a failure has interrupted. `sizes` are those of the logs at that
         step's beginning: the lines behind them are not shown again."""
-        shown = [_read_from(real, size).splitlines() for real, size in zip(self._real, sizes)]
-        if not any(shown):
+        shown = [_read_from(log, size).splitlines() for log, size in zip(self._list_logs(), sizes)]
+        if not self._real or not any(shown):
             self.unmute()
             return
         flush()
@@ -116,5 +167,7 @@ class Output:
                          if _shape(new) != _shape(old)), min(len(lines), len(shown)))
             with open(stream, "wb", closefd=False) as file:
                 file.writelines(lines[same:])
+            if stream in self._transcripts:
+                self._transcripts[stream].append(b"".join(lines[same:]))
             os.close(held)
         self._real, self._held = [], []

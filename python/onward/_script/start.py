@@ -50,7 +50,8 @@ class Start:
         self.snapshot = Snapshot()
         self.manifest, record = self.snapshot.read(self.member.part_offset, self.member.part_descriptors) \
             if self.member.restored_step > 0 else (None, None)
-        self.output = Output(os.path.join(run, "logs", f"rank-{self.rank}.repeated"))
+        self.output = Output(os.path.join(run, "logs", f"rank-{self.rank}.repeated"),
+                             [self.own_file("stdout"), self.own_file("stderr")])
         self.signals = Signals()
         self.training: Any = None
         self._process = os.getpid()
