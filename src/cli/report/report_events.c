@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "launch/follow/event.h"
+#include "launch/follow/rank_words.h"
 #include "store/rundir/run_file.h"
 
 enum { TEXT_BYTES = 600, RECENT_OUTAGES = 8, RECENT_KILLED = 100 };
@@ -201,9 +202,22 @@ static json_t *moment(int64_t time_ms, int64_t step)
     return json_pack("[I, I]", (json_int_t)time_ms, (json_int_t)step);
 }
 
+/* Returns false if the text at `key` is not for the user of fixed ranks at all. */
+static bool reword(json_t *event, const char *key)
+{
+    char text[2 * TEXT_BYTES];
+    const char *told = event_text(event, "told");
+    if (!*event_text(event, key))
+        return true;
+    enum rank_words_use use = rank_words(*told ? told : event_text(event, key), text, sizeof text);
+    json_object_set_new(event, key, report_text(text, TEXT_BYTES));
+    return use != RANK_WORDS_LOG_ONLY;
+}
+
 static void take(void *context, json_t *event)
 {
     struct report_events *events = context;
+    bool is_shown = !events->has_fixed_ranks || (reword(event, "cause") && reword(event, "text"));
     const char *what = event_text(event, "event");
     int64_t time_ms = report_time_ms(event_text(event, "time")), step = event_number(event, "step");
     if (!strcmp(what, "start"))
@@ -217,9 +231,9 @@ static void take(void *context, json_t *event)
     else if (!strcmp(what, "checkpoint"))
         report_list_add(&events->checkpoints,
                         moment(time_ms, event_number(event, "checkpoint_step")));
-    else if (!strcmp(what, "warning") || !strcmp(what, "slow"))
+    else if (is_shown && (!strcmp(what, "warning") || !strcmp(what, "slow")))
         take_warning(events, event, time_ms);
-    else if (!strcmp(what, "ended"))
+    else if (!strcmp(what, "ended") && !events->has_fixed_ranks) /* The restart's cause has it. */
         take_how(events, event);
     else if (!strcmp(what, "complete") || !strcmp(what, "stopped") || !strcmp(what, "failed"))
         take_end(events, what, event);
@@ -229,9 +243,10 @@ static void take(void *context, json_t *event)
         report_list_add(&events->clock, moment(time_ms, step));
 }
 
-void report_events_read(struct report_events *events, const char *run)
+void report_events_read(struct report_events *events, const char *run, bool has_fixed_ranks)
 {
-    *events = (struct report_events){.runs = json_array(),
+    *events = (struct report_events){.has_fixed_ranks = has_fixed_ranks,
+                                     .runs = json_array(),
                                      .outages = json_array(),
                                      .killed = json_array(),
                                      .changes = report_list_start(),

@@ -4,6 +4,7 @@
 #define LAUNCH_REPORT_EVENTS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "cli/report/report_list.h"
@@ -22,8 +23,9 @@ struct report_events {
     int64_t steps_repeated, losses, restarts;
 
     /* The fields below are the state of the reader. */
-    json_t *run;    /* the open run, borrowed from runs, or NULL */
-    json_t *outage; /* the outage that no new lineup has ended yet (borrowed), or NULL */
+    bool has_fixed_ranks; /* The texts get the words of rank_words.h. */
+    json_t *run;          /* the open run, borrowed from runs, or NULL */
+    json_t *outage;       /* the outage that no new lineup has ended yet (borrowed), or NULL */
     int64_t outage_incarnation, outage_epoch;
     int is_planned_restart, is_restart;
     json_t *killed;   /* the newest warnings of processes that were killed */
@@ -31,7 +33,7 @@ struct report_events {
 };
 
 /* Reads events.jsonl of the run directory. A file that is missing is an empty one. */
-void report_events_read(struct report_events *events, const char *run);
+void report_events_read(struct report_events *events, const char *run, bool has_fixed_ranks);
 void report_events_clear(struct report_events *events);
 
 /* Converts an RFC 3339 time in UTC to milliseconds since 1970. Returns 0 for invalid text. */

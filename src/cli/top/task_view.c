@@ -5,6 +5,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/match.h"
 #include "base/say.h"
 #include "cli/report/report_events.h"
 #include "cli/report/report_list.h"
@@ -17,18 +18,28 @@ enum { TAIL_BYTES = 60000, READS = 64 };
 /* Reading the metrics of a long task is slow, so it is limited to a twentieth of the time. */
 static const double curves_least_s = 2, curves_share = 20;
 
+static void add_line(void *context, const char *line, bool is_urgent)
+{
+    static const char own[] = "onward: ";
+    struct task_view *view = context;
+    char hour[12] = "";
+    struct tm parts;
+    (void)is_urgent;
+    if (localtime_r(&view->event_time, &parts))
+        strftime(hour, sizeof hour, "%H:%M:%S", &parts);
+    snprintf(view->events[view->event_count++ % VIEW_EVENTS], PROGRESS_LINE_BYTES, "%s  %s", hour,
+             line + (begins_with(line, own) ? strlen(own) : 0));
+}
+
 static void take_event(void *context, const json_t *event)
 {
     struct task_view *view = context;
-    char text[PROGRESS_LINE_BYTES - 16], hour[12] = "";
-    struct tm parts;
-    time_t seconds = (time_t)(report_time_ms(event_text(event, "time")) / 1000);
-    if (!progress_event(&view->telling, event, text, sizeof text))
-        return;
-    if (localtime_r(&seconds, &parts))
-        strftime(hour, sizeof hour, "%H:%M:%S", &parts);
-    snprintf(view->events[view->event_count++ % VIEW_EVENTS], PROGRESS_LINE_BYTES, "%s  %s", hour,
-             text);
+    char text[PROGRESS_LINE_BYTES - 16];
+    view->event_time = (time_t)(report_time_ms(event_text(event, "time")) / 1000);
+    if (view->has_fixed_ranks)
+        rank_story_past_event(&view->story, event);
+    else if (progress_event(&view->telling, event, text, sizeof text))
+        add_line(view, text, false);
 }
 
 int task_view_open(struct task_view *view, const struct task_options *options, struct error *error)
@@ -41,6 +52,9 @@ int task_view_open(struct task_view *view, const struct task_options *options, s
         code = rundir_read_task(view->rundir, &record, error);
     if (code == ONWARD_OK) {
         view->is_trainer = !strcmp(record.program, "train");
+        view->has_fixed_ranks = rundir_has_fixed_ranks(view->rundir);
+        /* A job step's first start may have another number of ranks, so no line gives one. */
+        view->story = (struct rank_story){.tell = add_line, .context = view, .is_job_step = true};
         watch_start(&view->watch, view->rundir, 0);
         view->watch.events_offset -=
             view->watch.events_offset < TAIL_BYTES ? view->watch.events_offset : TAIL_BYTES;

@@ -2,10 +2,13 @@
 #ifndef LAUNCH_TASK_VIEW_H
 #define LAUNCH_TASK_VIEW_H
 
+#include <time.h>
+
 #include "cli/report/report_curve.h"
 #include "cli/top/screen.h"
 #include "cli/verbs/standing.h"
 #include "cli/view/progress.h"
+#include "cli/view/rank_story.h"
 #include "launch/follow/watch.h"
 
 enum { VIEW_EVENTS = 64 };
@@ -13,11 +16,13 @@ enum { VIEW_EVENTS = 64 };
 struct task_view {
     char task[RUNDIR_TASK_BYTES];
     struct rundir *rundir;
-    bool is_trainer;
+    bool is_trainer, has_fixed_ranks;
     struct standing standing;
     struct run_members members;
     struct watch watch; /* Follows the event log. */
     struct progress_events telling;
+    struct rank_story story; /* takes the place of `telling` for fixed ranks */
+    time_t event_time;       /* of the event that is being read */
     char events[VIEW_EVENTS][PROGRESS_LINE_BYTES]; /* a ring of the newest events */
     int event_count;                               /* how many events were ever put into the ring */
     struct report_curves curves;

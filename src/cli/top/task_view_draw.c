@@ -57,12 +57,14 @@ static void draw_progress(const struct task_view *view, struct screen *screen, i
 static void draw_workers(const struct task_view *view, struct screen *screen, int row)
 {
     const struct run_status *status = &view->standing.status;
-    char text[PROGRESS_LINE_BYTES];
+    char text[PROGRESS_LINE_BYTES], reason[PROGRESS_REASON_BYTES];
     struct words words = words_start(text, sizeof text);
     if (!view->standing.owned && status->text[0])
-        words_add(&words, "%s", status->text);
+        words_add(&words, "%s",
+                  progress_reason(status->text, status->told, view->has_fixed_ranks, reason));
     else if (view->standing.owned)
-        words_add(&words, "%u worker%s", status->workers, status->workers == 1 ? "" : "s");
+        words_add(&words, "%u %s%s", status->workers, view->has_fixed_ranks ? "rank" : "worker",
+                  status->workers == 1 ? "" : "s");
     if (view->standing.owned && status->spares)
         words_add(&words, ", %u spare", status->spares);
     if (view->standing.owned && status->draining)
@@ -96,14 +98,15 @@ static int draw_metrics(const struct task_view *view, struct screen *screen, int
 }
 
 /* Describes a host's members, as in "controller, worker ranks 0 1 2, 1 spare". */
-static void describe_host(const struct run_members *members, const char *host, struct words *words)
+static void describe_host(const struct task_view *view, const char *host, struct words *words)
 {
+    const struct run_members *members = &view->members;
     uint32_t spares = 0, drained = 0, workers = 0;
     for (uint32_t i = 0; i < members->count; i++) {
         const struct run_member *one = &members->list[i];
         if (strcmp(one->host, host) != 0)
             continue;
-        if (one->is_controller)
+        if (one->is_controller && !view->has_fixed_ranks)
             words_add(words, "%scontroller", words->used ? ", " : "");
         spares += !strcmp(one->role, "spare");
         drained += !strcmp(one->role, "draining");
@@ -113,7 +116,8 @@ static void describe_host(const struct run_members *members, const char *host, s
         if (strcmp(one->host, host) != 0 || one->rank < 0)
             continue;
         if (workers++ == 0)
-            words_add(words, "%sworker ranks", words->used ? ", " : "");
+            words_add(words, "%s%sranks", words->used ? ", " : "",
+                      view->has_fixed_ranks ? "" : "worker ");
         if (workers <= RANKS_SHOWN)
             words_add(words, " %d", (int)one->rank);
     }
@@ -138,7 +142,7 @@ static int draw_hosts(const struct task_view *view, struct screen *screen, int r
         struct words words = words_start(text, sizeof text);
         if (shown >= room && ++more)
             continue;
-        describe_host(members, host, &words);
+        describe_host(view, host, &words);
         int column = screen_text(screen, row + shown, 1, screen->columns / 3, STYLE_STRONG, host);
         screen_text(screen, row + shown, column + 2, 0, STYLE_PLAIN, text);
         shown++;

@@ -190,6 +190,15 @@ void rank_story_event(struct rank_story *story, const json_t *event, double now_
         tell_request(story, event);
 }
 
+void rank_story_past_event(struct rank_story *story, const json_t *event)
+{
+    rank_story_event(story, event, 0);
+    if (story->start.is_known || !strcmp(event_text(event, "event"), "failed")) {
+        tell_failure(story, NULL);
+        story->phase = RANK_STORY_STEPS;
+    }
+}
+
 void rank_story_status(struct rank_story *story, const struct run_status *status, double now_s)
 {
     if (status->incarnation == story->start.incarnation && status->epoch > 0)

@@ -39,6 +39,8 @@ struct rank_story {
 };
 
 void rank_story_event(struct rank_story *story, const json_t *event, double now_s);
+/* For a reader who sees the log only. The log has no steps, so a failure's line has no pause. */
+void rank_story_past_event(struct rank_story *story, const json_t *event);
 void rank_story_status(struct rank_story *story, const struct run_status *status, double now_s);
 /* Takes a line of the launcher's own, which is not in the log. */
 void rank_story_line(struct rank_story *story, const char *text);

@@ -51,8 +51,11 @@ static void ask_for_stop(struct task *task, int number)
         return;
     task->result->signal = number;
     task_tell(task, (struct supervisor_event){.type = SUPERVISOR_STOP, .flag = true});
-    task_say(task, "onward: SIG%s: asked the task to stop, with a checkpoint; Ctrl-C %s kills it",
-             portable_signal_name(number), number == SIGINT ? "once more" : "twice");
+    task_say(task, "onward: SIG%s: asked the task to stop, with a checkpoint%s",
+             portable_signal_name(number),
+             number == SIGINT        ? "; Ctrl-C once more kills it"
+             : isatty(STDERR_FILENO) ? "; Ctrl-C twice kills it"
+                                     : "");
 }
 
 static void count_interrupt(struct signals *signals)

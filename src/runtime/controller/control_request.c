@@ -88,14 +88,18 @@ static enum request_verdict judge(const struct onward *ow, const struct run_requ
     reason[0] = '\0';
     if (event->request == REQUEST_SCALE && ow->options.fixed_ranks > 0 &&
         request->count != ow->options.fixed_ranks) {
-        snprintf(reason, reason_bytes, "the program has %lld fixed ranks",
-                 (long long)ow->options.fixed_ranks);
+        snprintf(reason, reason_bytes, "the program has %lld fixed rank%s",
+                 (long long)ow->options.fixed_ranks, ow->options.fixed_ranks == 1 ? "" : "s");
         return REQUEST_UNKNOWN;
     }
     if (changes_lineup(event->request) && !transport_can_change(ow->transport)) {
-        snprintf(reason, reason_bytes,
-                 "MPI runs without fault tolerance: use `onward stop', then `onward resume' with "
-                 "another -n or --hosts");
+        snprintf(
+            reason, reason_bytes, "%s",
+            ow->options.fixed_ranks > 0
+                ? "these ranks cannot change their hosts while they run: use `onward stop', and go "
+                  "on with other hosts"
+                : "MPI runs without fault tolerance: use `onward stop', then `onward resume' with "
+                  "another -n or --hosts");
         return REQUEST_UNKNOWN;
     }
     if (by_host && !request->member && !control_seat_host(ow, request->host))

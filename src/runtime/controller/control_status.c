@@ -55,7 +55,7 @@ static int64_t us_of(double seconds)
 
 /* Fills EVENT_START with the job's end time, and the previous incarnation's step and measurements.
  * The core counts lost steps from that step. An incarnation that recorded no exit code counts as
- * one more failure. */
+ * one more failure, unless it had no step to lose: onward itself ends a job step's first one. */
 void control_fill_start(const struct onward *ow, struct controller_event *start)
 {
     const struct run_status *before = &ow->control->before;
@@ -65,7 +65,7 @@ void control_fill_start(const struct onward *ow, struct controller_event *start)
         return;
     start->cost_us = us_of(before->interval.cost_s);
     start->observed_us = us_of(before->interval.observed_s);
-    start->count = before->interval.failures + (before->exit_code < 0);
+    start->count = before->interval.failures + (before->exit_code < 0 && before->step > 0);
 }
 
 static const char *bound_of(const struct controller_interval *interval)
