@@ -27,7 +27,8 @@ static const struct {
     bool runs;
 } answers[] = {
     {"echo RUNNING", true},
-    {"true", true}, /* an empty answer proves nothing */
+    {"echo SIGNALING", true}, /* a signal waits for a dead node */
+    {"true", true},           /* an empty answer proves nothing */
     {"echo 'slurm_load_jobs error: Socket timed out on send/recv operation' >&2; exit 1", true},
     {"echo 'slurm_load_jobs error: Invalid job id specified' >&2; exit 1", false},
     {"echo CANCELLED", false},
@@ -65,7 +66,7 @@ START_TEST(requeues_until_slurm_agrees)
     begin_job("36", "n0");
     setenv("SLURM_ARRAY_JOB_ID", "36", 1);
     setenv("SLURM_ARRAY_TASK_ID", "5", 1);
-    stand_in("squeue", "echo RUNNING");
+    stand_in("squeue", _i == 0 ? "echo RUNNING" : "echo SIGNALING");
     stand_in("scontrol",
              "[ $(grep -c scontrol calls) = 3 ] || {\n"
              "echo 'Unable to contact slurm controller (connect failure)' >&2\nexit 1; }");
@@ -148,7 +149,7 @@ int main(void)
     tcase_add_loop_test(tests, believes_in_a_job_until_it_is_over, 0,
                         sizeof answers / sizeof *answers);
     tcase_add_test(tests, asks_nothing_on_the_only_node);
-    tcase_add_test(tests, requeues_until_slurm_agrees);
+    tcase_add_loop_test(tests, requeues_until_slurm_agrees, 0, 2);
     tcase_add_test(tests, requeues_no_job_that_is_gone);
     tcase_add_test(tests, takes_a_refusal_for_the_last_word);
     tcase_add_test(tests, asks_once_for_the_end_of_the_time);
