@@ -88,26 +88,21 @@ dead "$pid"; dead "$new"; lives "$other"; lives "$elsewhere"; lives "$neighbour"
 start; daemon 2; kill -TERM "$kept"; order '{"order":"kill","pid":0}' '"killed":0'; lives "$pid"; finish; dead "$pid"
 start; daemon 2; wait "$kept" || fail "the keeper ended with $?"; dead "$pid"
 start "$work/none"; ask sweep '"before":1'; has '"visible":false'; finish
-# What looks like a segment of MPI goes where no process has it open or mapped. Launchers of tests that run
+# What looks like a segment of MPI goes where no process has it open for writing. Launchers of tests that run
 # at the same time would remove it as well, so that this part needs a /dev/shm of its own.
-shared=/dev/shm/sm_segment.$(uname -n | cut -d. -f1).0.test$$
-trap 'kill -KILL $pids 2>/dev/null; rm -rf "$work" "$shared".*' EXIT
 if [ -n "${ONWARD_OWN_SHM:-}" ]; then
-    touch "$shared.dead" "$shared.open" "/dev/shm/sm_segment.elsewhere.0.test$$"
-    cp "$(command -v sleep)" "$shared.mapped"; chmod +x "$shared.mapped"
-    tail -f "$shared.open" >"$work/tail" & pids="$pids $!"
-    "$shared.mapped" 60 2>"$work/map" & pids="$pids $!"
-    for _ in $(seq 100); do
-        used=$(find /proc/[0-9]*/fd /proc/[0-9]*/exe -lname "$shared.*" -printf '%l\n' 2>/dev/null | sort -u | wc -l)
-        [ "$used" -lt 2 ] || break
-        sleep 0.05
+    for shared in /dev/shm/sm_segment.host.0 /dev/shm/open_mpi_shmem_mmap.1; do
+        echo data | tee "$shared.dead" "$shared.open" >/dev/shm/unrelated
+        : >"$shared.new"
+        mkfifo "$shared.pipe"
+        exec 8<>"$shared.open"
+        start; ask sweep '"before":1'; finish
+        exec 8>&-
+        [ ! -e "$shared.dead" ] || fail "$shared.dead, which nobody uses, is left"
+        for file in "$shared.open" "$shared.new" "$shared.pipe" /dev/shm/unrelated; do
+            [ -e "$file" ] || fail "$file was removed"
+        done
     done
-    start; ask sweep '"before":1'; finish
-    [ ! -e "$shared.dead" ] || fail "a segment that nobody uses is left"
-    [ -e "$shared.open" ] || fail "a segment that is open was removed"
-    [ -e "$shared.mapped" ] || fail "a segment that is mapped was removed"
-    [ -e "/dev/shm/sm_segment.elsewhere.0.test$$" ] || fail "a segment of another host was removed"
-    rm "/dev/shm/sm_segment.elsewhere.0.test$$"
 fi
 # The session directory of a dead daemon is removed only if this user owns it. Linux has no PID this high.
 session=$work/prted.$(uname -n | cut -d. -f1).9999999
