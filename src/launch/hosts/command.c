@@ -31,7 +31,7 @@
 #include "base/words.h"
 #include "host/rank/rank_report.h"
 
-enum { FIXED_ARGUMENTS = 112, TEXT_BYTES = 2048 };
+enum { FIXED_ARGUMENTS = 115, TEXT_BYTES = 2048 };
 enum { ESCAPE_BYTES = 4 }; /* the most that escape_path() writes for one character */
 
 static const double info_limit_s = 5;
@@ -314,6 +314,22 @@ bool command_may_outlive_hosts(const struct command_settings *settings)
            settings->dialect->may_outlive_hosts;
 }
 
+/* Open MPI names its shared memory after a 16-bit hash of the job. Two jobs of a user on one host
+ * can therefore open the same files, and corrupt each other's messages. The name of a relocated
+ * file has the owner's PID too. Relocation always leads to /dev/shm, so it is left out where Open
+ * MPI would use another directory. */
+static void add_unique_segments(struct list *list)
+{
+    static const char *const choices[] = {
+        "OMPI_MCA_btl_sm_backing_directory", "OMPI_MCA_btl_vader_backing_directory",
+        "OMPI_MCA_osc_sm_backing_directory", "OMPI_MCA_shmem_mmap_relocate_backing_file"};
+    for (size_t i = 0; i < sizeof choices / sizeof *choices; i++)
+        if (getenv(choices[i]) || has_argument(list->settings, choices[i] + strlen("OMPI_MCA_")))
+            return;
+    if (access("/dev/shm", W_OK) == 0)
+        add_default(list, "--mca", "shmem_mmap_relocate_backing_file", "-1");
+}
+
 static void add_open_mpi(struct list *list, const struct command_settings *settings)
 {
     if (command_recovers_in_place(settings)) {
@@ -330,6 +346,8 @@ static void add_open_mpi(struct list *list, const struct command_settings *setti
     add_place(list, settings);
     if (!settings->is_plain || settings->rank_count > settings->core_count)
         add_default(list, "--mca", "mpi_yield_when_idle", "1");
+    if (!settings->is_plain)
+        add_unique_segments(list);
     if (settings->is_root)
         add(list, "--allow-run-as-root");
 }

@@ -84,7 +84,8 @@ launch() {
     HWLOC_PLUGINS_PATH=/nonexistent ONWARD_TASK=$task ONWARD_INJECT=$faults ONWARD_IF_CHANGED=${if_changed:-go-on} exec timeout -s KILL "$limit_s" \
         mpirun $root --prtemca prte_local_tmpdir_base "$work" --with-ft ulfm -n $((workers + 1)) --map-by :OVERSUBSCRIBE --bind-to none \
         --mca pml ob1 --mca coll ^han --mca btl_tcp_if_include lo --mca async_mpi_finalize 1 \
-        --prtemca state_base_recoverable 1 --mca mpi_yield_when_idle 1 "$trial" "$@" </dev/null >"$work/$task.log" 2>&1
+        --prtemca state_base_recoverable 1 --mca mpi_yield_when_idle 1 --mca shmem_mmap_relocate_backing_file -1 \
+        "$trial" "$@" </dev/null >"$work/$task.log" 2>&1
 }
 
 # without_ranks PID: ends an mpirun that has had no rank for 10 s: once all of them ended with a failure

@@ -27,6 +27,8 @@ static void build(const struct command_settings *settings, char *text, size_t te
     "--prtemca state_base_recoverable 1 --bind-to none "                                           \
     "--map-by :OVERSUBSCRIBE --mca btl_tcp_if_include lo"
 
+#define UNIQUE "--mca shmem_mmap_relocate_backing_file -1 "
+
 START_TEST(builds_the_command)
 {
     const char *program[] = {"prog", "-x", NULL};
@@ -35,17 +37,25 @@ START_TEST(builds_the_command)
     struct command_settings settings = {
         .mpirun = "/m", .rank_count = 4, .core_count = 4, .program = program, .program_count = 2};
     build(&settings, text, sizeof text);
-    ck_assert_str_eq(text, "/m -n 4 " COMMON " --mca mpi_yield_when_idle 1 prog -x");
+    ck_assert_str_eq(text, "/m -n 4 " COMMON " --mca mpi_yield_when_idle 1 " UNIQUE "prog -x");
     settings.is_root = true;
     settings.mpirun_arguments = more;
     settings.mpirun_argument_count = 2;
     build(&settings, text, sizeof text);
-    ck_assert_str_eq(text, "/m -n 4 " COMMON " --mca mpi_yield_when_idle 1 "
+    ck_assert_str_eq(text, "/m -n 4 " COMMON " --mca mpi_yield_when_idle 1 " UNIQUE
                            "--allow-run-as-root --display map prog -x");
     settings.mpirun_argument_count = 3;
     build(&settings, text, sizeof text);
-    ck_assert_str_eq(text, "/m -n 4 " COMMON " "
+    ck_assert_str_eq(text, "/m -n 4 " COMMON " " UNIQUE
                            "--allow-run-as-root --display map mpi_yield_when_idle prog -x");
+    more[2] = "btl_sm_backing_directory";
+    build(&settings, text, sizeof text);
+    ck_assert_ptr_null(strstr(text, UNIQUE));
+    settings.mpirun_argument_count = 0;
+    setenv("OMPI_MCA_btl_sm_backing_directory", "/fast", 1);
+    build(&settings, text, sizeof text);
+    unsetenv("OMPI_MCA_btl_sm_backing_directory");
+    ck_assert_ptr_null(strstr(text, UNIQUE));
 }
 END_TEST
 
@@ -129,7 +139,7 @@ START_TEST(builds_the_command_over_hosts)
               "--prtemca plm_ssh_no_tree_spawn 1 --prtemca oob_tcp_keepalive_time 2 --prtemca "
               "oob_tcp_keepalive_intvl 1 --prtemca oob_tcp_keepalive_probes 2 --prtemca "
               "prte_launch_agent env ONWARD_TASK=t 'ONWARD_DIR=/a b' ONWARD_INCARNATION=3 prted "
-              "--mca mpi_yield_when_idle 1 prog");
+              "--mca mpi_yield_when_idle 1 " UNIQUE "prog");
     over.subnets = over.keepalive = "";
     over.base = "/it's  a";
     build(&settings, text, sizeof text);
@@ -153,7 +163,8 @@ static const struct {
      "-n 3 --bind-to none --host n0:3,n1:1 --map-by slot:OVERSUBSCRIBE --mca plm rsh --mca "
      "plm_rsh_agent ssh --mca plm_rsh_no_tree_spawn 1 --mca oob_tcp_keepalive_time 2 --mca "
      "oob_tcp_keepalive_intvl 1 --mca oob_tcp_keepalive_probes 2 --mca orte_launch_agent env "
-     "ONWARD_TASK=t 'ONWARD_DIR=/a' ONWARD_INCARNATION=0 orted --mca mpi_yield_when_idle 1 prog"},
+     "ONWARD_TASK=t 'ONWARD_DIR=/a' ONWARD_INCARNATION=0 orted --mca mpi_yield_when_idle 1 " UNIQUE
+     "prog"},
     {"HYDRA build details:", "-n 3 -hosts n0:2,n1:1 -launcher rsh -launcher-exec ssh prog"},
     {"Intel(R) MPI Library for Linux* OS, Version 2021.6 Build 20220227 (id: 28877f3f32)",
      "-n 3 -hosts n0:2,n1:1 -launcher rsh -launcher-exec ssh prog"},
