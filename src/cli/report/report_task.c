@@ -288,9 +288,9 @@ int report_task(const struct rundir *rundir, const struct standing *standing, js
     report_metrics_read(&curves, &events.clock, rundir_path(rundir),
                         !strcmp(record.program, "train"));
     *task = json_pack(
-        "{s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "task", record.task, "state",
-        standing->state, "is_running", standing->owned, "settings", settings_json(&record),
-        "status",
+        "{s:s, s:s, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "task", record.task, "state",
+        standing->state, "is_running", standing->owned, "has_fixed_ranks", has_fixed_ranks,
+        "settings", settings_json(&record), "status",
         standing->has_status ? status_json(&standing->status, has_fixed_ranks) : json_null(),
         "events", events_json(&events), "curves", report_curves_json(&curves), "farm",
         report_farm(rundir_path(rundir)), "gang_restarts", gang_restarts(rundir_path(rundir)),

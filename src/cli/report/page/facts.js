@@ -55,6 +55,11 @@ function main_curve(task) {
     return [...task.curves].sort((a, b) => rank_of(a.name) - rank_of(b.name))[0];
 }
 
+// The users of a task with fixed ranks know its workers as ranks.
+function worker_of(task) {
+    return task.has_fixed_ranks ? "rank" : "worker";
+}
+
 function lost_workers(task) {
     return task.events.losses;
 }

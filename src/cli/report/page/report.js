@@ -37,7 +37,7 @@ function state_sentence(task) {
 
 function loss_words(task) {
     const hosts = lost_hosts(task), workers = lost_workers(task);
-    return listed([hosts ? plural(hosts, "host") : null, workers ? plural(workers, "worker") : null].filter(Boolean));
+    return listed([hosts ? plural(hosts, "host") : null, workers ? plural(workers, worker_of(task)) : null].filter(Boolean));
 }
 
 function loss_sentence(task) {

@@ -17,8 +17,8 @@ function table(titles, rows) {
     return element("div", {}, made, more);
 }
 
-function lost_words(outage) {
-    const workers = outage.lost.map(one => `${one.rank >= 0 ? `worker ${one.rank}` : "a process"} on ${one.host}`);
+function lost_words(task, outage) {
+    const workers = outage.lost.map(one => `${one.rank >= 0 ? `${worker_of(task)} ${one.rank}` : "a process"} on ${one.host}`);
     const hosts = (outage.hosts || []).map(host => `host ${host}`);
     return capital(listed([...hosts, ...workers])) || "All processes";
 }
@@ -42,9 +42,9 @@ function pause_words(outage) {
     return outage.stall_s === undefined ? "the task ended" : `${duration(outage.stall_s)} until it went on`;
 }
 
-function change_words(change) {
-    if (/^spawned/.test(change.cause)) return "a new worker took its place";
-    return capital(change.cause) || "the workers changed";
+function change_words(task, change) {
+    if (/^spawned/.test(change.cause)) return `a new ${worker_of(task)} took its place`;
+    return capital(change.cause) || `the ${worker_of(task)}s changed`;
 }
 
 // The most frequent first: [[name, count], ...]
@@ -68,20 +68,22 @@ function losses_section(task) {
     if (!outages.length) return "";
     const has_steps = unit_of(task) === "step";
     const rows = outages.map(outage => [
-        element("time", {}, moment(outage.time_ms)), ...(has_steps ? [grouped.format(outage.step)] : []), lost_words(outage),
+        element("time", {}, moment(outage.time_ms)), ...(has_steps ? [grouped.format(outage.step)] : []), lost_words(task, outage),
         cause_words(outage), outage.stall_s === undefined ? "the task ended" : duration(outage.stall_s),
         ...(has_steps ? [outage.steps_repeated === undefined ? ""
             : (outage.at_least ? "at least " : "") + grouped.format(outage.steps_repeated)] : []),
-        outage.workers === undefined ? "" : plural(outage.workers, "worker")]);
+        outage.workers === undefined ? "" : plural(outage.workers, worker_of(task))]);
     return element("section", {}, element("h2", {}, "What was lost"), losses_summary(outages),
         table(["Time", ...(has_steps ? ["Step"] : []), "Lost", "Cause", "Pause", ...(has_steps ? ["Steps repeated"] : []),
-               "Went on with"], rows));
+               "Went on with"], rows),
+        task.has_fixed_ranks ? element("p", {class: "note"}, "These pauses end when the ranks are started again. The program's " +
+            "own start is not in them, and counts as work. The job's output gives each pause up to the first new step.") : null);
 }
 
 function time_section(task) {
     const time = time_of(task);
     const parts = [["work", "Work", time.work_s], ["recovery", "Recovery from losses", time.recovery_s],
-                   ["change", "Workers that came or left", time.change_s], ["checkpoint", "Checkpoints", time.checkpoint_s],
+                   ["change", `${capital(worker_of(task))}s that came or left`, time.change_s], ["checkpoint", "Checkpoints", time.checkpoint_s],
                    ["start", "Start", time.start_s]].filter(part => part[2] > 0);
     return element("section", {}, element("h2", {}, `Where the time went: ${duration(time.total_s)}`),
         element("div", {class: "shares", "aria-hidden": "true"}, parts.map(([name, , seconds]) =>
@@ -99,16 +101,25 @@ function warnings_section(task) {
         count > warnings.length ? element("p", {class: "note"}, `A selection of ${grouped.format(count)}; events.jsonl has all.`) : null);
 }
 
+// The stored arguments of a script's task begin with onward's internal options. The user's words follow "--".
+function command_row({program, arguments: words}) {
+    if (program !== "torchrun") return ["Command", ["onward", program === "plain" ? "run" : program, ...words].join(" ")];
+    const own = words.slice(0, words.indexOf("--")), line = words.slice(own.length + 1);
+    if (!own.includes("--job-step")) return ["Command of each rank", line.join(" ")];
+    const needs_exec = own.at(-1) === "exec" && !/(^|\/)python[\d.]*$/.test(line[0]);
+    return ["Command", ["onward", ...(needs_exec ? ["exec"] : []), ...line].join(" ")];
+}
+
 // [[name, value], ...]
 function settings_of(task) {
     const settings = task.settings;
     const most = settings.max_workers ? `, at most ${settings.max_workers}` : "";
-    const verb = settings.program === "plain" ? "run" : settings.program;
     return [
-        ["Command", ["onward", verb, ...settings.arguments].join(" ")],
+        command_row(settings),
         ["Configuration file", settings.config_path], ["Directory", settings.directory],
-        ["Workers", `${settings.workers}, at least ${settings.min_workers}${most}`],
-        ["Spare workers", settings.spares || ""], ["Hosts", settings.hosts || "this machine"],
+        task.has_fixed_ranks ? ["Ranks", settings.parts || ""]
+                             : ["Workers", `${settings.workers}, at least ${settings.min_workers}${most}`],
+        [`Spare ${worker_of(task)}s`, settings.spares || ""], ["Hosts", settings.hosts || "this machine"],
         ["Checkpoints", settings.checkpoint], ["Begun", settings.created ? moment(Date.parse(settings.created)) : ""],
         ["Version of onward", settings.version]].filter(row => row[1] !== "").map(([name, value]) => [name, String(value)]);
 }

@@ -33,9 +33,9 @@ function lane(name, ...content) {
                    element("div", {class: "track"}, content));
 }
 
-function workers_lane(scale, name, parts, most) {
+function workers_lane(scale, name, parts, most, noun) {
     return lane(name, parts.map(part => bar(scale, part.from, part.to, part.count / most, "work",
-                                            `${plural(part.count, "worker")}, ${moment(part.from)} to ${moment(part.to)}`)));
+                                            `${plural(part.count, noun)}, ${moment(part.from)} to ${moment(part.to)}`)));
 }
 
 // Marks that would lie on one another are one mark, and the higher the more they are.
@@ -66,7 +66,8 @@ function host_lanes(task, scale) {
     names.sort((a, b) => names.length > HOSTS_SHOWN && (lost.get(b) || 0) - (lost.get(a) || 0) ||
                          a.localeCompare(b, "en", {numeric: true}));
     const lanes = names.slice(0, HOSTS_SHOWN).map(name =>
-        workers_lane(scale, name, stretches(task, lineup => lineup.hosts && lineup.hosts[name] || 0), most));
+        workers_lane(scale, name, stretches(task, lineup => lineup.hosts && lineup.hosts[name] || 0), most,
+                     worker_of(task)));
     const more = names.length - HOSTS_SHOWN;
     return more > 0 ? [...lanes, element("p", {class: "note"}, `${plural(more, "more host")} with fewer losses`)] : lanes;
 }
@@ -88,12 +89,12 @@ function timeline_section(task) {
     const scale = scale_of(task), parts = stretches(task, lineup => lineup.workers);
     const most = Math.max(1, ...parts.map(part => part.count));
     const losses = events.outages.map(outage => [outage.time_ms,
-        `${moment(outage.time_ms)}: ${lost_words(outage)}; ${pause_words(outage)}`]);
+        `${moment(outage.time_ms)}: ${lost_words(task, outage)}; ${pause_words(outage)}`]);
     const changes = events.changes.map(change => [change.time_ms,
-        `${moment(change.time_ms)}: ${change_words(change)}, ${duration(change.stall_s)}`]);
+        `${moment(change.time_ms)}: ${change_words(task, change)}, ${duration(change.stall_s)}`]);
     const checkpoints = events.checkpoints.map(([ms, step]) => [ms, `${moment(ms)}: step ${grouped.format(step)}`]);
     return element("section", {class: "timeline"}, element("h2", {}, "What happened"),
-        workers_lane(scale, `Workers (${most})`, parts, most), host_lanes(task, scale),
+        workers_lane(scale, `${capital(worker_of(task))}s (${most})`, parts, most, worker_of(task)), host_lanes(task, scale),
         losses.length ? marks_lane(scale, "Losses", "recovery", losses) : null,
         changes.length ? marks_lane(scale, "Changes", "change", changes) : null,
         checkpoints.length ? marks_lane(scale, "Checkpoints", "checkpoint", checkpoints) : null,

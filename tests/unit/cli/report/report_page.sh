@@ -68,6 +68,13 @@ shows 'How long the commands took'
 look mlp farm
 shows '2 tasks'
 shows '1 failed and 1 stopped.'
+# A script's task is shown in its user's words.
+cp -R "$source/tests/data/released/6/runs/script" "$work"
+look script
+shows 'onward python -m torch.distributed.run --standalone --nproc-per-node 2 script.py'
+shows 'Ranks (2)'
+[ "$(grep -xA1 Ranks "$work/page.txt" | tail -n 1)" = 2 ] || fail "report script: expected 2 ranks among the settings"
+! grep -i worker "$work/page.txt" || fail "report script: the page speaks of workers"
 
 [ $failures = 0 ] || cat "$work/page.txt"
 echo "$tests pages, $failures failures"
