@@ -9,8 +9,10 @@ slurm=$srcdir/tests/slurm/slurm
 export SLURM_LAB="$work/slurm"
 job_path=$builddir:/usr/local/bin:/usr/bin:/bin # onward is found as an installed one would be
 
-# what Slurm says of the jobs, and its own logs
+# what Slurm says of the jobs, its own logs, and where the processes of Python wait
 note_more() {
+    # shellcheck disable=SC2009
+    ps -eo pid,ppid,stat,time,wchan:24,args | grep '[p]ython' | cut -c1-200 >"$work/processes.log"
     [ -z "${login:-}" ] || at_login 'scontrol -o show job; scontrol -o show node' >"$work/jobs.log" 2>&1
     for daemon in "$SLURM_LAB"/log/slurm*.log; do
         cp "$daemon" "$work/$(basename "$daemon")"
