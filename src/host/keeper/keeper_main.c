@@ -22,7 +22,6 @@
 #include "base/say.h"
 #include "host/keeper/daemon_agent.h"
 #include "host/keeper/keeper.h"
-#include "host/segments.h"
 #include "store/copies/local_strays.h"
 
 /* While so many bytes wait for the launcher, the keeper reads no output, and the writers block. */
@@ -31,9 +30,6 @@ enum { FULL_BYTES = 1 << 20, PROGRAMS_TURN_MS = 50, OUTPUT_BYTES = 4096 };
 enum { STRAYS_LIMIT_S = 10 };
 
 static const double last_words_s = 5;
-
-/* A member that is lost in place causes no sweep, and nothing else removes its shared memory. */
-static const double segments_every_s = 60;
 
 void keeper_beat(struct keeper *keeper)
 {
@@ -116,7 +112,7 @@ static void wait_for_work(struct keeper *keeper, int signals, bool is_full)
 static void serve(struct keeper *keeper, int signals)
 {
     struct programs_count told = {.ready = 0};
-    double ending_due_s = 0, segments_due_s = clock_now_s() + segments_every_s;
+    double ending_due_s = 0;
     bool has_heard = true;
     while (!keeper->has_parted && orphan_turn(keeper, has_heard)) {
         bool is_full = keeper->channel.is_closed || channel_flush(&keeper->channel) > FULL_BYTES;
@@ -139,10 +135,6 @@ static void serve(struct keeper *keeper, int signals)
             tell_ending(keeper, &ending_due_s);
         if (keeper->tidy_s > 0 && clock_now_s() > keeper->tidy_s)
             orders_tidy(keeper);
-        if (clock_now_s() > segments_due_s) {
-            segments_due_s = clock_now_s() + segments_every_s;
-            segments_remove();
-        }
         if (!keeper->has_parted)
             keeper_beat(keeper);
     }
