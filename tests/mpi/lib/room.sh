@@ -54,12 +54,17 @@ ends_as_plain() {
     [ -z "$(find "$ONWARD_LOCAL_DISK" ! -type d)" ] || fail "$1 has left files on the disk"
 }
 has_saved() { [ -e "$work/$task/status.json" ] && status_is "$task" ".steps_at_risk != null and .step - .steps_at_risk.process >= $1"; }
-# survives TASK OPTION...: a kill, a stop and a resume
+# survives TASK OPTION...: a kill, a stop and a resume. The shared memory around the kill is noted apart, in $restart_shared_mb.
 survives() {
     in_folder "$1"
     shift
-    touch "$CUES/kill.22" "$CUES/wait.33"
+    touch "$CUES/wait.20" "$CUES/kill.22" "$CUES/wait.33"
     PAUSE_S=0.2 begin_in_group "$onward" torchrun --task "$task" "$@" --nproc-per-node 2 "$large" $own_mb $shared_mb 40
+    watch_until past "$task" 19
+    before_kill_mb=$most_shared_mb
+    rm "$CUES/wait.20"
+    watch_until past "$task" 23
+    restart_shared_mb=$most_shared_mb most_shared_mb=$before_kill_mb
     watch_until past "$task" 32
     has_saved 1 || fail "$task: the status knows no copy"
     "$onward" status "$task" | grep -q '^at risk  *a failed process now loses [0-9]* step' || fail "$task: the status lacks the risk"
