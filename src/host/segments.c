@@ -8,18 +8,12 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdbool.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-static bool is_segment(const char *name)
-{
-    static const char *const prefixes[] = {"open_mpi_shmem_mmap.", "sm_segment."};
-    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
-        if (!strncmp(name, prefixes[i], strlen(prefixes[i])))
-            return true;
-    return false;
-}
+#include "base/match.h"
+
+static const char *const prefixes[] = {"open_mpi_shmem_mmap.", "sm_segment.", NULL};
 
 /* The kernel grants a read lease only while no process has the file open for writing, and a mapping
  * keeps its file open. An empty file is still being created. The holder of a lease gets a signal
@@ -37,7 +31,7 @@ void segments_remove(void)
     const struct dirent *entry;
     DIR *entries = opendir("/dev/shm");
     while (entries && (entry = readdir(entries)) != NULL) {
-        if (!is_segment(entry->d_name))
+        if (!begins_with_any(entry->d_name, prefixes))
             continue;
         int fd =
             openat(dirfd(entries), entry->d_name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
