@@ -88,18 +88,25 @@ dead "$pid"; dead "$new"; lives "$other"; lives "$elsewhere"; lives "$neighbour"
 start; daemon 2; kill -TERM "$kept"; order '{"order":"kill","pid":0}' '"killed":0'; lives "$pid"; finish; dead "$pid"
 start; daemon 2; wait "$kept" || fail "the keeper ended with $?"; dead "$pid"
 start "$work/none"; ask sweep '"before":1'; has '"visible":false'; finish
-# What looks like a segment of MPI goes where no process has it open for writing. Launchers of tests that run
+# What looks like a segment of MPI goes where no process has it open or mapped for writing. Launchers of tests that run
 # at the same time would remove it as well, so that this part needs a /dev/shm of its own.
 if [ -n "${ONWARD_OWN_SHM:-}" ]; then
     for shared in /dev/shm/sm_segment.host.0 /dev/shm/open_mpi_shmem_mmap.1; do
-        echo data | tee "$shared.dead" "$shared.open" >/dev/shm/unrelated
+        echo data | tee "$shared.dead" "$shared.open" "$shared.mapped" >/dev/shm/unrelated
         : >"$shared.new"
         mkfifo "$shared.pipe"
+        # Like Open MPI, this process keeps the mapping and no descriptor.
+        python3 -c 'import mmap, os, sys, time
+memory = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0)
+os.closerange(3, 64)
+print("mapped", flush=True)
+time.sleep(600)' "$shared.mapped" >"$work/ready.${shared##*.}" & pids="$pids $!"
+        for _ in $(seq 1200); do [ ! -s "$work/ready.${shared##*.}" ] || break; sleep 0.05; done
         exec 8<>"$shared.open"
         start; ask sweep '"before":1'; finish
         exec 8>&-
         [ ! -e "$shared.dead" ] || fail "$shared.dead, which nobody uses, is left"
-        for file in "$shared.open" "$shared.new" "$shared.pipe" /dev/shm/unrelated; do
+        for file in "$shared.open" "$shared.mapped" "$shared.new" "$shared.pipe" /dev/shm/unrelated; do
             [ -e "$file" ] || fail "$file was removed"
         done
     done
