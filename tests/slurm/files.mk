@@ -28,6 +28,7 @@ slurm_tests = \
 	tests/slurm/stops.slurm \
 	tests/slurm/time_limit.slurm \
 	tests/slurm/lent_launcher.slurm \
+	tests/slurm/site.slurm \
 	tests/slurm/site_limits.slurm \
 	tests/slurm/join.slurm \
 	tests/slurm/give_back.slurm \

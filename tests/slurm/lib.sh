@@ -39,6 +39,7 @@ start_slurm() {
     SLURM_SILENT_S=${SLURM_SILENT_S:-3000} "$slurm" start 2>"$work/slurm-start.log" || code=$?
     [ $code != 77 ] || { cat "$work/slurm-start.log"; exit 77; }
     [ $code = 0 ] || fail "Slurm does not start: $(cat "$work/slurm-start.log")"
+    [ -z "${SLURM_SITE:-}" ] || on "$login" chown alice: "'$work'"
     [ -z "${SLURM_SILENT_S:-}" ] || return 0
     for node in $nodes; do
         report_when_dead "$node" >>"$work/dead-nodes.log" 2>&1 &
@@ -46,15 +47,18 @@ start_slurm() {
     done
 }
 
-# at_login COMMAND: as a user types it there, in $work
-at_login() { on "$login" "cd '$work' && PATH='$job_path' ONWARD_DIR='$work' TRIAL_END_HELD='$TRIAL_END_HELD' $*"; }
+# at_login COMMAND: as root types it there, in $work
+at_login() { on "$login" "$(typed "$@")"; }
+typed() { printf '%s' "cd '$work' && PATH='$job_path' ONWARD_DIR='$work' TRIAL_END_HELD='$TRIAL_END_HELD' $*"; }
+# as_user COMMAND: the same as the owner of the jobs, who with SLURM_SITE is not root
+as_user() { if [ -n "${SLURM_SITE:-}" ]; then "$slurm" user "$(typed "$@")"; else at_login "$@"; fi; }
 
 # submit NAME OPTION... <SCRIPT: a job of that name, whose ID goes to $job; output in $work/NAME.log
 submit() {
     job_name=$1
     shift
     { echo '#!/bin/sh'; cat; } >"$work/$job_name.sh"
-    job=$(at_login sbatch --parsable -J "$job_name" -o "$work/$job_name.log" "$@" "$work/$job_name.sh") ||
+    job=$(as_user sbatch --parsable -J "$job_name" -o "$work/$job_name.log" "$@" "$work/$job_name.sh") ||
         fail "sbatch of $job_name: $job"
 }
 
