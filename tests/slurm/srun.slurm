@@ -10,6 +10,12 @@ export STEPS=30
 start_slurm 3
 under_torchrun
 
+# Slurm counts the tasks of these lines, and does so only on nodes that have no other step.
+submit uncounted -N 2 -c 2 <<END
+onward srun true && onward srun true
+END
+job_ends 120 "$job" COMPLETED 0:0
+
 # Ports and the numbers of the step and of its processes differ from step to step.
 cat >"$work/shows" <<'END'
 env | grep -vE '^(ONWARD_|LD_PRELOAD=|_=|SHLVL=|OLDPWD=|SLURM_(STEP_?ID|TASK_PID|.*PORT|PMIXP?_[A-Z_]*)=)'

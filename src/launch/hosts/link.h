@@ -12,6 +12,9 @@
 /* The user's options for the job steps of the keepers. */
 #define LINK_STEP_OPTIONS "ONWARD_SRUN_OPTIONS"
 
+/* This variable is set if the ranks run in a job step of the user's, and not below the keepers. */
+#define LINK_BESIDE_STEP "ONWARD_BESIDE_STEP"
+
 struct link {
     struct child agent;        /* pid 0: this machine has had no process for it yet */
     struct channel channel;    /* the agent's standard input and output */

@@ -51,6 +51,8 @@ int job_step_open(struct job_step *step, struct error *error)
 {
     const struct job_step_settings *settings = step->settings = step->task->settings->job_step;
     struct step_record *record = &step->record;
+    if ((settings ? setenv(LINK_BESIDE_STEP, "1", 1) : unsetenv(LINK_BESIDE_STEP)) != 0)
+        return error_set(error, ONWARD_ERR_MEMORY, "no memory for the keepers' variables");
     if (!settings)
         return ONWARD_OK;
     int code = step_record_load(record, run_of(step), step->task->places, error);

@@ -162,6 +162,10 @@ int slurm_reach(int argc, char **argv)
     }
     /* One worker without memory must not end the step. An srun before 24.11 lacks the option. */
     setenv("SLURM_OOM_KILL_STEP", "0", 1);
+    /* Since 24.05 a step with -c and without -n waits for nodes that have no other step, even an
+     * overlapping one. Only an external launcher's step does not count. */
+    if (getenv(LINK_BESIDE_STEP))
+        setenv("SLURM_EXTERNAL_LAUNCHER", "yes", 1);
     int exit_code =
         become_srun(argv[0], gpu_option, is_helper ? NULL : getenv(LINK_STEP_OPTIONS), command);
     free(command);
