@@ -105,6 +105,7 @@ dist_slurm_SCRIPTS = slurm/farm-array.sbatch slurm/farm.sbatch slurm/gang.sbatch
 include src/base/files.mk
 include src/files/files.mk
 include src/entry/files.mk
+include src/guard/files.mk
 include src/core/files.mk
 include src/store/files.mk
 include src/mpi/files.mk

@@ -11,6 +11,7 @@ lab_tests = \
 	tests/lab/down.lab \
 	tests/lab/fenced.lab \
 	tests/lab/mpirun.lab \
+	tests/lab/other_user.lab \
 	tests/lab/plate_host.lab \
 	tests/lab/plate_sizes.lab \
 	tests/lab/supervisor.lab \

@@ -71,6 +71,14 @@ class Place(C.Structure):
                 *((name, C.c_int64) for name in ("shares_saving", "saver_rank", "saver_count", "rejoins"))]
 
 
+def connect_to_own_user(connection: socket.socket, address: str) -> None:
+    """Any user can take an abstract address that is free, so this checks who listens."""
+    connection.connect("\0" + address)
+    _, user, _ = struct.unpack("=iII", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+    if user != os.geteuid():
+        raise PermissionError(f"onward's socket {address} belongs to user {user}, expected {os.geteuid()}")
+
+
 class Link:
     """One end of a connection. A forked child, such as a process of a DataLoader, does not hold it."""
 
@@ -83,10 +91,7 @@ class Link:
     def connect(cls, address: str) -> "Link":
         """Connects to an abstract address, at which a process of this user has to listen."""
         link = cls(socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET))
-        link._socket.connect("\0" + address)
-        _, user, _ = struct.unpack("=iII", link._socket.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
-        if user != os.geteuid():
-            raise PermissionError(f"the keeper belongs to user {user}, expected {os.geteuid()}")
+        connect_to_own_user(link._socket, address)
         return link
 
     def send(self, message: bytes, fds: Sequence[int] = ()) -> None:

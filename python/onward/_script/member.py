@@ -11,7 +11,7 @@ import time
 import traceback
 from typing import Any, Dict, Iterator, List, NoReturn, Optional, Tuple
 
-from .._runtime.wire import HEAD
+from .._runtime.wire import HEAD, connect_to_own_user
 from .snapshot import TARGET, Target
 
 VERSION = 2
@@ -41,7 +41,7 @@ class Member:
 
     def connect(self, address: str) -> None:
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as new:
-            new.connect("\0" + address)
+            connect_to_own_user(new, address)
             self._socket = socket.socket(fileno=new.detach())
         self._socket.settimeout(_WELCOME_S)
         data, descriptors = self._receive(4)

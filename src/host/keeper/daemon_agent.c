@@ -2,29 +2,21 @@
 #include "host/keeper/daemon_agent.h"
 
 #include <signal.h>
-#include <stddef.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/say.h"
 #include "base/shield.h"
 #include "base/words.h"
-
-socklen_t daemon_agent_address(const char *name, struct sockaddr_un *address)
-{
-    *address = (struct sockaddr_un){.sun_family = AF_UNIX};
-    snprintf(address->sun_path + 1, sizeof address->sun_path - 1, "%s", name);
-    return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + strlen(address->sun_path + 1));
-}
+#include "host/programs/wire.h"
 
 /* The wait for the status ends with the launcher, which kills this process with its mpirun. */
 int daemon_agent_run(int count, char **words)
 {
     static char request[DAEMON_AGENT_REQUEST_BYTES];
     struct words text = words_start(request, sizeof request);
-    struct sockaddr_un address;
     const char *name = getenv(DAEMON_AGENT_VARIABLE);
     unsigned char status = DAEMON_AGENT_UNREACHED;
     for (int i = 0; i < count; i++)
@@ -37,10 +29,8 @@ int daemon_agent_run(int count, char **words)
     if (getenv(SHIELD_VARIABLE)) /* mpirun takes the end of its agent for that of the daemon. */
         shield_ignore_signals();
     request[strlen(words[0])] = '\0';
-    int fd = socket(AF_UNIX, SOCK_SEQPACKET, 0);
-    if (fd < 0 ||
-        connect(fd, (struct sockaddr *)&address, daemon_agent_address(name, &address)) != 0 ||
-        send(fd, request, text.used, MSG_NOSIGNAL) < 0)
+    int fd = wire_connect(name);
+    if (fd < 0 || send(fd, request, text.used, MSG_NOSIGNAL) < 0)
         say("onward-keeper: the launcher cannot be asked for a daemon on %s: %m", words[0]);
     else if (recv(fd, &status, 1, 0) != 1)
         status = DAEMON_AGENT_UNREACHED;

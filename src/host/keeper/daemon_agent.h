@@ -17,9 +17,6 @@
 /* A request is one packet: the host, a NUL, and the command. */
 enum { DAEMON_AGENT_REQUEST_BYTES = 131072, DAEMON_AGENT_UNREACHED = 255 };
 
-/* Fills in the address of an abstract name, and returns its length. */
-socklen_t daemon_agent_address(const char *name, struct sockaddr_un *address);
-
 /* `words` are the host and the words of the command, which are joined with blanks as ssh joins
  * them. Returns the command's exit status. */
 int daemon_agent_run(int count, char **words);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/match.h"
+#include "guard/guard.h"
 
 /* mpirun would forward a name that begins with ONWARD_, and each host has its own values. */
 #define FOLDER_VARIABLE "MPI_OF_ONWARD"
@@ -82,8 +83,11 @@ static bool remove_built_folders(const char *name)
 
 bool own_mpi_enter(const char *folder, bool preloads_mpi)
 {
-    bool is_done = remove_sites(preloads_mpi) && remove_built_folders("LD_LIBRARY_PATH") &&
+    char *guard = preloads_mpi ? guard_leave_preload() : NULL; /* The guard is not hidden. */
+    bool is_done = remove_sites(preloads_mpi) && (!guard || setenv("LD_PRELOAD", guard, 1) == 0) &&
+                   remove_built_folders("LD_LIBRARY_PATH") &&
                    remove_built_folders("DYLD_LIBRARY_PATH");
+    free(guard);
     for (size_t i = 0; is_done && i < sizeof settings / sizeof *settings; i++)
         is_done = setenv(settings[i][0], settings[i][1], 1) == 0;
     for (size_t i = 0; is_done && i < sizeof places / sizeof *places; i++) {

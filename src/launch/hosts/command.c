@@ -31,7 +31,7 @@
 #include "base/words.h"
 #include "host/rank/rank_report.h"
 
-enum { FIXED_ARGUMENTS = 115, TEXT_BYTES = 2048 };
+enum { FIXED_ARGUMENTS = 120, TEXT_BYTES = 2048 };
 enum { ESCAPE_BYTES = 4 }; /* the most that escape_path() writes for one character */
 
 static const double info_limit_s = 5;
@@ -53,6 +53,7 @@ struct list {
     size_t count;
     char *text;
     size_t text_bytes;
+    const char *preload; /* LD_PRELOAD=... for mpirun and its daemons, or "" */
 };
 
 static void add(struct list *list, const char *text)
@@ -160,6 +161,19 @@ static const char *quick_variable(const struct command_settings *settings, int i
     return applies && !getenv(quick_start[index].name) ? quick_start[index].pair : NULL;
 }
 
+static const char *users_preload(void)
+{
+    const char *value = getenv("LD_PRELOAD");
+    return value ? value : "";
+}
+
+static void add_guard(struct list *list, const char *guard)
+{
+    add(list, "env");
+    list->preload = list->text;
+    add_text(list, "LD_PRELOAD=%s%s%s", guard, *users_preload() ? ":" : "", users_preload());
+}
+
 static void add_quick_start(struct list *list, const struct command_settings *settings)
 {
     for (int i = 0; i < QUICK_START_COUNT; i++) {
@@ -175,7 +189,7 @@ static void add_daemon(struct list *list, const struct command_settings *setting
 {
     const struct command_hosts *over = settings->over;
     char quick[128];
-    const char *base = escape_path(list, over->base);
+    const char *base = escape_path(list, over->base), *preload = escape_path(list, list->preload);
     const char *daemon = list->dialect->daemon, *quote = "", *folder = "";
     if (list->dialect->is_of_wheel) { /* The PATH has the site's daemon, or none. */
         char *mpirun = escape_path(list, settings->mpirun);
@@ -190,9 +204,10 @@ static void add_daemon(struct list *list, const struct command_settings *setting
     add(list, list->dialect->parameter);
     add(list, list->dialect->daemon_command);
     /* A shell would unblock SIGTERM for its child. */
-    add_text(list, "%senv ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s %s%s%s%s",
+    add_text(list, "%senv ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s%s%s%s %s%s%s%s",
              getenv(SHIELD_VARIABLE) ? "exec " : "", over->task, base, (long long)over->incarnation,
-             quick, quote, folder, daemon, quote);
+             quick, *preload ? " '" : "", preload, *preload ? "'" : "", quote, folder, daemon,
+             quote);
 }
 
 /* Open MPI refuses a choice of interfaces beside the user's exclusion. */
@@ -269,6 +284,17 @@ static void add_ports(struct list *list, const struct command_hosts *over)
     add_text(list, "%u-%u", first, first + MPIRUN_PORTS - 1);
 }
 
+/* An agent lasts as long as its daemon, so mpirun would never start the daemons beyond its limit.
+ */
+static void add_agent_limit(struct list *list, uint32_t host_count)
+{
+    enum { DEFAULT_AGENTS = 128 };
+    char text[16];
+    snprintf(text, sizeof text, "%u", host_count);
+    if (host_count > DEFAULT_AGENTS)
+        add_parameter(list, list->dialect->agent_limit, text);
+}
+
 static void add_place(struct list *list, const struct command_settings *settings)
 {
     const struct command_hosts *over = settings->over;
@@ -285,6 +311,7 @@ static void add_place(struct list *list, const struct command_settings *settings
     add_parameter(list, "plm", list->dialect->ssh);
     add_parameter(list, list->dialect->agent, over->agent);
     add_parameter(list, list->dialect->no_tree, "1");
+    add_agent_limit(list, over->hosts->count);
     /* Relays must not go on without silent hosts before the supervisor has counted them. */
     if (!settings->has_relays || !command_may_outlive_hosts(settings))
         add_keepalive(list, over);
@@ -294,6 +321,8 @@ static void add_place(struct list *list, const struct command_settings *settings
 static size_t text_room(const struct command_settings *settings)
 {
     size_t bytes = TEXT_BYTES + (settings->session ? strlen(settings->session) : 0);
+    if (settings->guard)
+        bytes += (1 + 2 * ESCAPE_BYTES) * (strlen(settings->guard) + strlen(users_preload()));
     if (!settings->over)
         return bytes;
     /* add_daemon() stores each escaped path twice. */
@@ -385,12 +414,15 @@ int command_build(const struct command_settings *settings, char ***command, stru
     struct list list = {.settings = settings,
                         .dialect = settings->dialect ? settings->dialect : &dialect_prrte,
                         .items = malloc(room * sizeof(char *) + text_bytes),
-                        .text_bytes = text_bytes};
+                        .text_bytes = text_bytes,
+                        .preload = ""};
     if (!list.items)
         return error_set(error, ONWARD_ERR_MEMORY, "command line of mpirun: out of memory");
     list.text = (char *)(list.items + room);
     if (list.dialect->is_hydra)
         add_hydra_environment(&list, settings->over);
+    else if (settings->guard)
+        add_guard(&list, settings->guard);
     add_quick_start(&list, settings);
     add(&list, settings->mpirun);
     if (settings->rank_count > 0) {

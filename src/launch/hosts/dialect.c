@@ -17,6 +17,7 @@ const struct dialect dialect_prrte = {
     .ssh = "ssh",
     .agent = "plm_ssh_agent",
     .no_tree = "plm_ssh_no_tree_spawn",
+    .agent_limit = "plm_ssh_num_concurrent",
     .daemon_command = "prte_launch_agent",
     .daemon = "prted",
 };
@@ -28,6 +29,7 @@ static const struct dialect orte = {
     .ssh = "rsh",
     .agent = "plm_rsh_agent",
     .no_tree = "plm_rsh_no_tree_spawn",
+    .agent_limit = "plm_rsh_num_concurrent",
     .daemon_command = "orte_launch_agent",
     .daemon = "orted",
     .keepalive = "oob_tcp",

@@ -15,7 +15,7 @@ struct dialect {
         *parameter;      /* the option that sets a parameter of the program that starts processes */
     const char *session; /* the parameter for the directory of session files */
     const char *ssh;     /* the launch method that reaches other hosts by ssh */
-    const char *agent, *no_tree;
+    const char *agent, *no_tree, *agent_limit;
     const char *daemon_command; /* what is run on each other host */
     const char *daemon;
     const char *keepalive; /* the prefix of the TCP keepalive parameters; for NULL see command.h */

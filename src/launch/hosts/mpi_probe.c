@@ -45,6 +45,7 @@ void mpi_probe_here(const struct command_settings *settings, const char *mode, u
     char path[PATH_MAX], **command = NULL;
     const char *program[] = {path, mode};
     struct command_settings here = {.mpirun = settings->mpirun,
+                                    .guard = settings->guard,
                                     .dialect = settings->dialect,
                                     .is_root = settings->is_root,
                                     .in_allocation = settings->in_allocation,

@@ -2,8 +2,24 @@
 #include "launch/hosts/mpirun_choice.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/say.h"
+#include "guard/guard.h"
 #include "launch/programs/find.h"
+
+/* Without the guard mpirun is as open as it is without onward, so the task may still run. */
+static const char *find_guard(char path[PATH_MAX])
+{
+    struct error error;
+    int code = find_library(GUARD_LIBRARY, path, PATH_MAX, &error);
+    if (code == ONWARD_OK && strpbrk(path, " :"))
+        code = error_set(&error, ONWARD_ERR_INPUT,
+                         "%.400s: expected a path without blanks and colons", path);
+    if (code != ONWARD_OK)
+        say("warning: other users of a host can connect to mpirun: %s", error.text);
+    return code == ONWARD_OK ? path : NULL;
+}
 
 int mpirun_choose(struct mpirun_choice *choice, enum mpirun_user user,
                   struct command_settings *command, struct error *error)
@@ -12,6 +28,7 @@ int mpirun_choose(struct mpirun_choice *choice, enum mpirun_user user,
     command->mpirun = choice->path;
     if (has_own && user == MPIRUN_FOR_MEMBERS) {
         command->dialect = dialect_of_wheel();
+        command->guard = find_guard(choice->guard);
         return ONWARD_OK;
     }
     const char *variable = getenv("ONWARD_MPIRUN");
@@ -29,5 +46,6 @@ int mpirun_choose(struct mpirun_choice *choice, enum mpirun_user user,
                          "%s is of MPICH or Intel MPI, and onward's own programs need Open MPI: "
                          "name its mpirun with --mpirun",
                          choice->path);
+    command->guard = command->dialect->is_hydra ? NULL : find_guard(choice->guard);
     return ONWARD_OK;
 }

@@ -11,12 +11,12 @@
 
 struct mpirun_choice {
     const char *given; /* the site's mpirun as the user has named it, or NULL */
-    char path[PATH_MAX];
+    char path[PATH_MAX], guard[PATH_MAX];
 };
 
 enum mpirun_user { MPIRUN_FOR_MEMBERS, MPIRUN_FOR_USERS_PROGRAM };
 
-/* Sets the mpirun and the dialect of `command`, which then points into `choice`. */
+/* Sets the mpirun, the guard and the dialect of `command`, which then points into `choice`. */
 int mpirun_choose(struct mpirun_choice *choice, enum mpirun_user user,
                   struct command_settings *command, struct error *error);
 

@@ -40,6 +40,7 @@ static int run(const struct command_settings *command, struct command_settings t
     struct session session = {.path = ""};
     char **words = NULL;
     trial.mpirun = command->mpirun;
+    trial.guard = command->guard;
     trial.dialect = command->dialect;
     trial.is_root = command->is_root;
     trial.in_allocation = command->in_allocation;

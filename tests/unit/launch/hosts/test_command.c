@@ -209,6 +209,18 @@ START_TEST(speaks_as_other_versions_of_mpirun_expect)
 }
 END_TEST
 
+START_TEST(lets_mpirun_run_an_agent_for_each_host)
+{
+    static struct host list[200];
+    char text[4096];
+    struct hosts hosts = {.list = list, .count = 200};
+    struct command_hosts over = {
+        .hosts = &hosts, .agent = "ssh", .subnets = "", .task = "t", .base = "/", .keepalive = ""};
+    build(&(struct command_settings){.mpirun = "/m", .over = &over}, text, sizeof text);
+    ck_assert_ptr_nonnull(strstr(text, " --prtemca plm_ssh_num_concurrent 200 "));
+}
+END_TEST
+
 START_TEST(the_command_outlives_the_subnets)
 {
     char subnets[] = "10.1.0.0/24", **command;
@@ -318,6 +330,7 @@ int main(void)
     tcase_add_loop_test(tests, speaks_as_other_versions_of_mpirun_expect, 0,
                         sizeof other_versions / sizeof *other_versions);
     tcase_add_test(tests, the_command_outlives_the_subnets);
+    tcase_add_test(tests, lets_mpirun_run_an_agent_for_each_host);
     LOOP(tests, finds_shared_networks, networks);
     tcase_add_test(tests, finds_a_place_by_another_name);
     suite_add_tcase(suite, tests);
