@@ -4,6 +4,7 @@
 slurm_quick_tests = tests/slurm/quick.slurm tests/slurm/job_script.slurm tests/slurm/srun.slurm
 # The longest come first, since several run at once.
 slurm_tests = \
+	tests/slurm/generated.slurm \
 	tests/slurm/recipes.slurm \
 	tests/slurm/grow.slurm \
 	tests/slurm/trainers.slurm \
@@ -46,3 +47,5 @@ slurm_tests = \
 	tests/slurm/torchrun.slurm
 EXTRA_DIST += tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh
 EXTRA_DIST += tests/slurm/recipe_inputs
+EXTRA_DIST += tests/slurm/generated/cluster.py tests/slurm/generated/compare.py tests/slurm/generated/compose.py
+EXTRA_DIST += tests/slurm/generated/run.py tests/slurm/generated/work.c tests/slurm/generated/work.py
