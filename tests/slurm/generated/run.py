@@ -37,9 +37,10 @@ def find_faults(job: Job, partition: str, folder: Path) -> list[str]:
     if (found.state, found.exit_code) != (expected.state, expected.exit_code):
         faults.append(f"ended as {found}, expected {expected}")
     # A line that begins anew can leave the right files too. Only a lost node may take all of a state along.
+    # A training passes through step 0 at each restart, before its state is loaded.
     for line in lines:
         losses = sum(strike.kind == LOST_NODE and line in strike.lines for strike in job.strikes)
-        if struck.steps(line).count(0) > 1 + losses:
+        if struck.steps(line).count(1) > 1 + losses:
             faults.append(f"line {line} began anew")
     slurm_keeps_log = "--open-mode=append" in job.script or found.restarts == "0"
     return faults + list(differences(plain.folder, struck.folder, slurm_keeps_log))
