@@ -95,6 +95,7 @@ python_files = \
 	python/onward/_script/start.py \
 	python/onward/_script/state.py \
 	python/onward/_script/steps.py \
+	python/onward/_script/submitted.py \
 	python/onward/_script/trackers.py \
 	python/onward/_script/training.py \
 	python/onward/_script/transfer.py \

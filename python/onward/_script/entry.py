@@ -16,7 +16,7 @@ import sys
 import types
 from typing import Any, Callable, List, Tuple
 
-from . import files, job_step, member, preload, rewriting
+from . import files, job_step, member, preload, rewriting, submitted
 from .start import Start
 
 _HELPERS = {"--translate": "launchers", "--export": "export"}
@@ -126,6 +126,7 @@ def _run_in_job_step(process: job_step.Process) -> None:
     own_member = job_step.StepMember(process)
     start = Start(own_member, process.run)
     own_member.before_spawn, own_member.output_shown = start.prepare_spawn, start.output.shown
+    submitted.follow(start, process.words)
     _run(start, process.words)
 
 
