@@ -18,7 +18,7 @@ size_t process_read_file(pid_t pid, const char *name, char *bytes, size_t room)
     char path[64];
     size_t size = 0;
     ssize_t got;
-    snprintf(path, sizeof path, "/proc/%ld/%.20s", (long)pid, name);
+    snprintf(path, sizeof path, "/proc/%ld/%.32s", (long)pid, name);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     while (fd >= 0 && size < room - 1 && (got = read(fd, bytes + size, room - 1 - size)) > 0)
         size += (size_t)got;

@@ -12,6 +12,10 @@ slurm_tests = \
 	tests/slurm/job_strikes.slurm \
 	tests/slurm/job_spares.slurm \
 	tests/slurm/job_limits.slurm \
+	tests/slurm/side_by_side.slurm \
+	tests/slurm/dead_nodes.slurm \
+	tests/slurm/submitit.slurm \
+	tests/slurm/job_habits.slurm \
 	tests/slurm/srun_nodes.slurm \
 	tests/slurm/recipe_strikes.slurm \
 	tests/slurm/srun_containers.slurm \
@@ -49,3 +53,4 @@ EXTRA_DIST += tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/
 EXTRA_DIST += tests/slurm/recipe_inputs
 EXTRA_DIST += tests/slurm/generated/cluster.py tests/slurm/generated/compare.py tests/slurm/generated/compose.py
 EXTRA_DIST += tests/slurm/generated/run.py tests/slurm/generated/work.c tests/slurm/generated/work.py
+EXTRA_DIST += tests/slurm/tally.c tests/slurm/tally.sh tests/slurm/submitter.py

@@ -1,11 +1,12 @@
 #!/bin/sh
 # Jobs with a spare node. The script's node is lost, and the script's last command still runs, once. A job without --no-kill
-# is warned. So is one with srun before onward, which goes back into the queue before Slurm kills its step.
+# is warned, since this site lets no job shrink. So is one with srun before onward, which goes back into the queue before Slurm kills its step.
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
 # shellcheck source=tests/mpi/lib/torchrun.sh
 . "$srcdir/tests/mpi/lib/torchrun.sh"
-export SLURM_MORE=KillWait=30 STEPS=40
+export STEPS=40 SLURM_MORE='KillWait=30
+SchedulerParameters=bf_interval=3,sched_interval=3,disable_job_shrink'
 start_slurm 3
 under_torchrun
 

@@ -211,6 +211,8 @@ static void requeue(const struct batch_system *batch, const struct supervise_res
         return;
     }
     batch->requeue();
+    if (event_number(stored, "limit_s") > 0 && batch->restore_limit)
+        batch->restore_limit((double)event_number(stored, "limit_s"));
     if (has_unhealthy)
         batch->avoid_hosts(result->unhealthy_hosts);
 }
@@ -221,12 +223,23 @@ static json_t *load_budget(const struct rundir *rundir)
     return stored ? stored : json_object();
 }
 
+/* Where the batch system has forgotten the user's time limit, the longest one so far counts. */
+static void note_limit(const struct batch_system *batch, json_t *stored)
+{
+    json_int_t limit_s = batch->asked_limit_s ? (json_int_t)batch->asked_limit_s() : 0;
+    if (limit_s > event_number(stored, "limit_s") ||
+        strcmp(event_text(stored, "limit_of"), batch_job()) != 0)
+        json_object_update_new(
+            stored, json_pack("{s:I, s:s}", "limit_s", limit_s, "limit_of", batch_job()));
+}
+
 void next_job_ask(const struct rundir *rundir, const struct supervise_result *result)
 {
     struct error error;
     json_t *stored = load_budget(rundir);
     bool is_worth = result->exit_code == 0 || is_worth_it(rundir, result, stored);
     ends_script = true;
+    note_limit(batch_now(), stored);
     json_object_set_new(stored, "allocation", json_string(line->book.allocation));
     if (run_file_save(rundir_path(rundir), budget_file, json_incref(stored), &error) != ONWARD_OK)
         say("warning: this allocation is not counted: %s", error.text);
@@ -249,6 +262,12 @@ static bool pays_requeue(const struct rundir *rundir)
     return owes;
 }
 
+static const char *read_script(void)
+{
+    const char *text = batch_now()->script_text ? batch_now()->script_text() : NULL;
+    return text ? text : "";
+}
+
 void next_job_forgo(const struct launch_options *options, const struct rundir *rundir,
                     const struct supervise_result *result)
 {
@@ -262,6 +281,10 @@ void next_job_forgo(const struct launch_options *options, const struct rundir *r
         (job_script_is_held() || (result->signal && batch->find_preemption &&
                                   batch->find_preemption() != PREEMPTION_NONE))) {
         next_job_ask(rundir, result); /* The script's last lines would not run, or run twice. */
+    } else if (result->exit_code == 0 && result->hosts_lost > 0 &&
+               job_script_launches_later(read_script())) {
+        say("job %s has lost a node, which a later line of its script may need", batch_job());
+        next_job_ask(rundir, result);
     } else if (result->exit_code == 0 && pays_requeue(rundir)) {
         say("job %s was preempted, so Slurm requeues it once more: the script's next lines run "
             "then",
@@ -282,8 +305,8 @@ void next_job_leave(void)
     struct batch_job job;
     if (ends_script && job_script_waits())
         say("the job script ends here, so that its next line does not run in this allocation");
-    if (ends_script)
-        job_script_end();
+    if (ends_script && job_script_waits())
+        job_script_end(!job_script_submits(read_script()));
     if (ends_script && batch_now() && batch_now()->find_job(&job) && job.is_in_step &&
         !job.is_interactive)
         sleep_s(kill_limit_s); /* The script waits for the step until the batch system ends both. */

@@ -39,6 +39,9 @@ static void record_of_host(struct supervisor *s, const struct supervisor_event *
         host->standing = event->standing;
         host->is_drained = event->flag;
         break;
+    case SUPERVISOR_HOST_SPARE:
+        host->is_spare = event->flag;
+        break;
     case SUPERVISOR_HOST_WANTED:
         host->standing = STANDING_LISTED;
         host->is_wanted = !supervisor_host_answers(host);
@@ -171,6 +174,7 @@ static void record(struct supervisor *s, const struct supervisor_event *event)
     case SUPERVISOR_HOST_STANDING:
     case SUPERVISOR_HOST_INHERITED:
     case SUPERVISOR_HOST_WANTED:
+    case SUPERVISOR_HOST_SPARE:
     case SUPERVISOR_HOST_HEARD:
     case SUPERVISOR_HOST_DELAYED:
     case SUPERVISOR_HOST_ANSWERED:

@@ -294,7 +294,7 @@ static void lose(struct supervisor *s, struct supervised_host *host)
     /* mpirun may take minutes to miss a silent host. A restart costs resident programs little, and
      * first finds out whether this is the smaller side of a split network. */
     bool may_go_on = s->policy.outlives_hosts && (host->has_failed || !s->policy.is_resident);
-    if (may_go_on && !host->is_local && s->run.progress.has_lineup) {
+    if (host->is_spare || (may_go_on && !host->is_local && s->run.progress.has_lineup)) {
         host->share = 0;
         order(s, DO_GO_ON_WITHOUT, host, 0, false);
     } else {

@@ -189,7 +189,8 @@ enum supervisor_event_type {
     SUPERVISOR_YIELD_TAKEN,   /* The task has begun to yield. */
     SUPERVISOR_YIELD_DROPPED, /* The request could not be written, or was withdrawn. */
     SUPERVISOR_ERROR,
-    SUPERVISOR_JOB_END /* linger_s: the time that the batch job has left */
+    SUPERVISOR_HOST_SPARE, /* host, flag: the running mpirun has left its share unused */
+    SUPERVISOR_JOB_END     /* linger_s: the time that the batch job has left */
 };
 
 struct supervisor_event {
@@ -249,6 +250,7 @@ struct supervised_host {
     uint32_t programs;   /* the resident programs that the keeper was told to run */
     uint32_t ready, relays;
     bool is_local;               /* The launcher's own host needs no agent. */
+    bool is_spare;               /* Its loss does not concern the running mpirun. */
     bool has_copies;             /* The host was used, so it may hold copies of the state. */
     bool is_drained;             /* The workers of a leaving host have passed their state on. */
     bool is_held_back;           /* The host leaves, but the next start needs its state. */

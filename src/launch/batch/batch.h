@@ -88,6 +88,13 @@ enum batch_preemption {
     PREEMPTION_IS_REMEMBERED /* The job must ask for that, and is requeued once more at its end. */
 };
 
+/* The steps of a job, as one of its lines sees them. */
+struct batch_steps {
+    bool has_own;            /* A former step of this line still holds its resources. */
+    bool has_others;         /* Another line runs or waits. */
+    bool is_busy[HOSTS_MAX]; /* Such a line has a step on this place. */
+};
+
 /* A field is NULL if the system lacks that feature. */
 struct batch_system {
     const char *name;      /* the name shown to the user */
@@ -120,9 +127,21 @@ struct batch_system {
     int (*remaining_hosts)(struct hosts *hosts, struct error *error);
     /* Takes a host out of the job, which goes on without it. */
     int (*give_host)(const struct places *places, const char *host, struct error *error);
+    /* Does that in the background for each of these hosts that proves dead, before the system ends
+     * the job for it. Each call replaces the one before, and an empty list only ends that. */
+    void (*shed_hosts)(const struct places *places, const struct hosts *lost);
+    /* Fills a zeroed struct, unless the system does not answer soon. `launchers` has
+     * the process IDs that have started this line's steps, each before a blank. */
+    void (*list_steps)(const struct places *places, const char *launchers,
+                       struct batch_steps *steps);
     /* Requeues the job or submits it again, and prints the result or the reason for a failure. */
     void (*requeue)(void);
-    /* Keeps the requeued job off these hosts, a list with commas. May be NULL. */
+    /* Returns the time limit that the user has asked for if the system may shorten it, or else 0.
+     */
+    double (*asked_limit_s)(void);
+    /* Gives the requeued job that limit again. */
+    void (*restore_limit)(double limit_s);
+    /* Keeps the requeued job off these hosts, a list with commas, if it can start without them. */
     void (*avoid_hosts)(const char *hosts);
     /* Ends a job that has outlived the host of its script. NULL if no job does. */
     void (*end_job)(bool is_complete);

@@ -3,9 +3,12 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <regex.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/ptrace.h>
 #include <sys/wait.h>
@@ -45,6 +48,15 @@ pid_t job_script_pid(void)
 bool job_script_waits(void)
 {
     return script_pid > 0 && script_pid != getpid();
+}
+
+/* The kernel lists the oldest child first. */
+bool job_script_has_one_line(void)
+{
+    char name[48], children[32] = "";
+    snprintf(name, sizeof name, "task/%d/children", (int)script_pid);
+    process_read_file(script_pid, name, children, sizeof children - 1);
+    return !is_in_background && atol(children) == getpid();
 }
 
 static sigset_t list_warnings(void)
@@ -110,7 +122,7 @@ bool job_script_is_held(void)
 
 /* A shell runs no trap but that on EXIT while its command lives. After a command with &, any trap
  * would end the shell's `wait', and lead on to the next line. */
-void job_script_end(void)
+void job_script_end(bool runs_exit_trap)
 {
     struct process process;
     sigset_t warnings = list_warnings();
@@ -118,7 +130,7 @@ void job_script_end(void)
         return;
     fflush(NULL);
     sigprocmask(SIG_BLOCK, &warnings, NULL);
-    if (!is_in_background && kill(script_pid, SIGTERM) == 0) {
+    if (runs_exit_trap && !is_in_background && kill(script_pid, SIGTERM) == 0) {
         child_signal(&tracer, SIGKILL);
         for (double end_s = clock_now_s() + exit_limit_s;
              process_read(script_pid, &process) && clock_now_s() < end_s;)
@@ -126,4 +138,32 @@ void job_script_end(void)
     }
     if (kill(-script_pid, SIGKILL) != 0 && errno == ESRCH && process_read(script_pid, &process))
         kill(script_pid, SIGKILL);
+}
+
+/* Returns the first line of the text that matches, or NULL. */
+static const char *find_line(const char *text, const char *pattern)
+{
+    regex_t compiled;
+    regmatch_t match;
+    if (regcomp(&compiled, pattern, REG_EXTENDED | REG_NEWLINE | REG_ICASE) != 0)
+        return NULL;
+    bool is_found = regexec(&compiled, text, 1, &match, 0) == 0;
+    regfree(&compiled);
+    return is_found ? text + match.rm_so : NULL;
+}
+
+#define LINE_WITH(words) "^([^#]*[^#[:alnum:]_-])?(" words ")[}\"]* "
+
+bool job_script_launches_later(const char *text)
+{
+    const char *line = find_line(text, LINE_WITH("onward"));
+    while (line && (line = find_line(line + strcspn(line, "\n"), LINE_WITH("srun|mpirun|mpiexec"))))
+        if (find_line(line, LINE_WITH("onward")) != line)
+            return true;
+    return false;
+}
+
+bool job_script_submits(const char *text)
+{
+    return find_line(text, LINE_WITH("sbatch|scontrol +requeue")) != NULL;
 }

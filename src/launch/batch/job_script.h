@@ -15,6 +15,8 @@ void job_script_find(pid_t script);
 pid_t job_script_pid(void);
 /* Returns whether the script is another process, which may have further lines. */
 bool job_script_waits(void);
+/* Returns whether the script runs no other line until this process has ended. */
+bool job_script_has_one_line(void);
 
 /* Redirects SIGTERM, SIGUSR1 and SIGUSR2 from the script to this process, which blocks them from
  * now on. The script pauses at such a signal until this process ends. A helper traces the script
@@ -25,6 +27,11 @@ bool job_script_is_held(void);
 
 /* Ends a script that waits, so that none of its further lines runs. Usually ends this process too.
  */
-void job_script_end(void);
+void job_script_end(bool runs_exit_trap);
+
+/* These two search a script's text, less its comments. Does it run srun or mpirun without onward,
+ * below a line with onward? Does it submit or requeue a job? */
+bool job_script_launches_later(const char *text);
+bool job_script_submits(const char *text);
 
 #endif

@@ -12,8 +12,11 @@
 /* The user's options for the job steps of the keepers. */
 #define LINK_STEP_OPTIONS "ONWARD_SRUN_OPTIONS"
 
-/* This variable is set if the ranks run in a job step of the user's, and not below the keepers. */
+/* This variable is set if the ranks run in a job step of the user's, and not below the keepers. It
+ * has these words if that step says how many tasks it has, and if onward's MPI uses only TCP. */
 #define LINK_BESIDE_STEP "ONWARD_BESIDE_STEP"
+#define LINK_COUNTS_TASKS "counted"
+#define LINK_ONLY_TCP "tcp"
 
 struct link {
     struct child agent;        /* pid 0: this machine has had no process for it yet */

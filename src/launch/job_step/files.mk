@@ -6,6 +6,8 @@ liblaunch_la_SOURCES += \
 	src/launch/job_step/job_step.h \
 	src/launch/job_step/layout.c \
 	src/launch/job_step/layout.h \
+	src/launch/job_step/line_options.c \
+	src/launch/job_step/line_options.h \
 	src/launch/job_step/roll_call.c \
 	src/launch/job_step/roll_call.h \
 	src/launch/job_step/site_launcher.c \
@@ -14,6 +16,8 @@ liblaunch_la_SOURCES += \
 	src/launch/job_step/step_environment.h \
 	src/launch/job_step/step_line.c \
 	src/launch/job_step/step_line.h \
+	src/launch/job_step/step_nodes.c \
+	src/launch/job_step/step_nodes.h \
 	src/launch/job_step/step_recipe.c \
 	src/launch/job_step/step_recipe.h \
 	src/launch/job_step/step_record.c \

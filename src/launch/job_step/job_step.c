@@ -10,7 +10,10 @@
 #include "base/job_step.h"
 #include "launch/follow/event.h"
 #include "launch/job_step/earlier_logs.h"
+#include "launch/job_step/line_options.h"
+#include "launch/job_step/step_environment.h"
 #include "launch/job_step/step_start.h"
+#include "launch/slurm/end_time.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/script_record.h"
@@ -20,6 +23,7 @@ static const double first_roll_s = 60;
 /* A failed step may have lost a node, or a member may know more. That news is to come first. */
 static const double others_first_s = 1;
 static const double longest_search_pause_s = 30, nothing_found_s = 600;
+static const double early_s = 30, early_pause_s = 1;
 
 static const char *run_of(const struct job_step *step)
 {
@@ -47,15 +51,34 @@ static void save_record(struct job_step *step)
         task_warn(step->task, error.text);
 }
 
+static int describe_to_agent(const struct job_step *step, struct error *error)
+{
+    char text[64];
+    const struct job_step_settings *settings = step->settings;
+    const struct command_settings *command = &step->task->settings->allotment->command;
+    struct texts environment = step_environment_get();
+    const struct texts line = {.at = (char **)settings->line, .count = settings->line_count};
+    bool is_counted =
+        line_options_find(settings->launcher, &line, &environment, OPTION_TASK_COUNT) ||
+        line_options_find(settings->launcher, &line, &environment, OPTION_NODE_TASKS);
+    texts_clear(&environment);
+    snprintf(text, sizeof text, "%s,%s", is_counted ? LINK_COUNTS_TASKS : "",
+             command->dialect && command->dialect->is_of_wheel ? LINK_ONLY_TCP : "");
+    return setenv(LINK_BESIDE_STEP, text, 1) == 0
+               ? ONWARD_OK
+               : error_set(error, ONWARD_ERR_MEMORY, "no memory for the keepers' variables");
+}
+
 int job_step_open(struct job_step *step, struct error *error)
 {
     const struct job_step_settings *settings = step->settings = step->task->settings->job_step;
     struct step_record *record = &step->record;
-    if ((settings ? setenv(LINK_BESIDE_STEP, "1", 1) : unsetenv(LINK_BESIDE_STEP)) != 0)
-        return error_set(error, ONWARD_ERR_MEMORY, "no memory for the keepers' variables");
+    unsetenv(LINK_BESIDE_STEP); /* An enclosing task may have set it. */
     if (!settings)
         return ONWARD_OK;
-    int code = step_record_load(record, run_of(step), step->task->places, error);
+    int code = describe_to_agent(step, error);
+    if (code == ONWARD_OK)
+        code = step_record_load(record, run_of(step), step->task->places, error);
     if (code != ONWARD_OK || (settings->is_resumed && record->line.count > 0))
         return code == ONWARD_OK ? step_recipe_open(step, error) : code;
     step_record_clear(record);
@@ -99,29 +122,6 @@ static bool has_lost_node(const struct job_step *step, const bool *is_usable)
     return false;
 }
 
-/* Returns false if too few hosts are usable. *is_directed says whether the launcher must be told
- * the nodes. A job script's first start leaves that choice to the launcher, as without onward. */
-static bool choose_nodes(struct job_step *step, bool *is_directed)
-{
-    const struct places *places = step->task->places;
-    struct layout *layout = &step->record.layout;
-    bool is_own[HOSTS_MAX] = {false}, are_all_usable = true;
-    for (uint32_t host = 0; host < places->count; host++) {
-        is_own[host] = places->list[host].is_local && step->is_usable[host];
-        are_all_usable &= step->is_usable[host];
-    }
-    *is_directed = layout->node_count > 0 && (step->record.line_nodes.count > 0 || !are_all_usable);
-    if (!step->settings->launcher->rank_variable) {
-        layout_take_nodes(layout, is_own, places->count);
-        return layout->node_count == 1;
-    }
-    if (layout->node_count == 0)
-        return are_all_usable || step->start_count == 0;
-    if (!step->settings->launcher->nodes_options && !are_all_usable)
-        return false;
-    return layout_choose_nodes(layout, step->is_usable, places->count);
-}
-
 static bool export_number(const char *name, int64_t number)
 {
     char text[32];
@@ -161,6 +161,15 @@ static int write_seats(struct job_step *step, struct error *error)
     return file_stream_finish(code, &stream, error);
 }
 
+static bool is_spare(const struct job_step *step, uint32_t host)
+{
+    const struct layout *layout = &step->record.layout;
+    for (uint32_t i = 0; i < layout->node_count; i++)
+        if (layout->nodes[i] == host)
+            return false;
+    return step->task->places->list[host].share == 0;
+}
+
 static int seat_members(struct job_step *step, bool has_step, struct allotment *allotment,
                         struct error *error)
 {
@@ -171,6 +180,10 @@ static int seat_members(struct job_step *step, bool has_step, struct allotment *
         places->list[host].share = 0;
     for (uint32_t rank = 0; rank < step->seat_count; rank++)
         places->list[step->seats[rank]].share++;
+    for (uint32_t host = 0; host < places->count; host++)
+        task_tell(step->task, (struct supervisor_event){.type = SUPERVISOR_HOST_SPARE,
+                                                        .host = host,
+                                                        .flag = is_spare(step, host)});
     allotment->member_count = step->seat_count;
     allotment->command.seats_file = places->is_alone ? NULL : step->seats_path;
     int code = rundir_update_task(step->task->settings->rundir, step->seat_count, -1, error);
@@ -194,7 +207,7 @@ static void answer_ranks(struct job_step *step)
 int job_step_launch(struct job_step *step, struct allotment *allotment, struct error *error)
 {
     const struct places *places = step->task->places;
-    bool is_usable[HOSTS_MAX] = {false}, has_step = true, is_directed;
+    bool is_usable[HOSTS_MAX] = {false}, has_step = true;
     if (!step->settings)
         return ONWARD_OK;
     for (uint32_t host = 0; host < places->count; host++)
@@ -209,8 +222,8 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
     int code = ONWARD_OK;
     if (!goes_on && step->start_count > 0 && lacks_state(step))
         task_warn(step->task, "no training had been found in the job step, so it begins anew");
-    if (!goes_on && (has_step = choose_nodes(step, &is_directed)))
-        code = step_start_begin(step, is_directed, error);
+    if (!goes_on && (has_step = step_nodes_choose(step)))
+        code = step_start_begin(step, error);
     if (!has_step)
         step_start_end(step, false);
     if (code == ONWARD_OK)
@@ -397,6 +410,28 @@ static void tell_members_of_end(struct job_step *step)
     board_set(&step->task->board, key, json_string("yes"));
 }
 
+/* The launcher's own time limit is the user's wish, and no failure. The step may have waited for
+ * its resources before its tasks were found. */
+static bool has_used_its_time(const struct job_step *step)
+{
+    struct texts environment = step_environment_get();
+    const char *text =
+        line_options_find(step->settings->launcher, &step->record.line, &environment, OPTION_TIME);
+    double limit_s = text ? end_time_parse_limit_s(text) : 0;
+    texts_clear(&environment);
+    return limit_s > 0 && step->start.search.is_complete &&
+           clock_now_s() > step->start.search.missed_s + limit_s;
+}
+
+/* The job's variables still count the nodes that it has lost, and the launcher refuses that. */
+static bool may_lack_nodes(const struct job_step *step)
+{
+    bool lacks = false;
+    for (uint32_t host = 0; host < step->task->places->count; host++)
+        lacks |= !step->is_usable[host];
+    return lacks && step->record.layout.node_count == 0 && step->task->settings->job.requeues;
+}
+
 static void look_at_end(struct job_step *step, double now_s)
 {
     struct step_start *start = &step->start;
@@ -420,8 +455,29 @@ static void look_at_end(struct job_step *step, double now_s)
     snprintf(text, sizeof text, "%.60s has ended with %s%s", step->record.line.at[0], how,
              step->exit_status ? "" : ", but has neither finished nor written a new restart");
     bool may_go_on = step->record.layout.rank_count > 0 || step->task->supervisor.stop.is_asked ||
-                     (has_recipe && step_recipe_may_go_on(step));
+                     (has_recipe && step_recipe_may_go_on(step)) || may_lack_nodes(step);
     end_incarnation(step, may_go_on ? JOB_STEP_NO_WISH : JOB_STEP_END, text);
+}
+
+/* A step on one node has its copies on no other host. So its first checkpoints come at doubling
+ * steps, and do not wait for the automatic interval. */
+static void ask_for_early_checkpoint(struct job_step *step, double now_s)
+{
+    const struct run_status *status = &step->task->watch.status;
+    const char *given = getenv("ONWARD_CHECKPOINT");
+    if (step->record.layout.node_count != 1 || !step->start.is_answered || status->step < 1 ||
+        !step->task->settings->job.requeues || step->task->supervisor.stop.is_asked ||
+        (given && *given && strcmp(given, "auto") != 0))
+        return;
+    step->early.first_s = step->early.first_s > 0 ? step->early.first_s : now_s;
+    bool is_unanswered =
+        step->early.asked_s > 0 && status->checkpoint_step == step->early.saved_step;
+    if (is_unanswered || status->step < 2 * status->checkpoint_step ||
+        now_s < step->early.asked_s + early_pause_s || now_s > step->early.first_s + early_s)
+        return;
+    step->early.asked_s = now_s;
+    step->early.saved_step = status->checkpoint_step;
+    task_put_host_request(step->task, "checkpoint", "", "onward, since the step has one node");
 }
 
 void job_step_look(struct job_step *step)
@@ -440,10 +496,13 @@ void job_step_look(struct job_step *step)
         return;
     }
     look_at_roll(step, now_s);
+    ask_for_early_checkpoint(step, now_s);
     if (step_recipe_is_used(step))
         step_recipe_look(step, false);
     if (now_s < start->search.due_s)
         return;
+    if (!start->search.is_complete)
+        start->search.missed_s = now_s - start->search.pause_s;
     step_start_search(step); /* The keepers also learn from this which step runs. */
     start->search.due_s = start->search.is_complete ? INFINITY : now_s + start->search.pause_s;
     if (start->search.pause_s < longest_search_pause_s)
@@ -454,6 +513,11 @@ void job_step_look(struct job_step *step)
 
 void job_step_interrupt(struct job_step *step)
 {
+    if (step->start.launcher.pid > 0 && has_used_its_time(step)) {
+        step->wish = JOB_STEP_TIMED_OUT;
+        snprintf(step->task->cut_off, sizeof step->task->cut_off,
+                 "the job step has reached the time limit of its own line");
+    }
     if (step->settings && (step->start.is_answered || step->start.launcher.ended))
         step_start_end(step, false);
 }

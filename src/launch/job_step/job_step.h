@@ -8,6 +8,7 @@
 
 #include "launch/job_step/roll_call.h"
 #include "launch/job_step/site_launcher.h"
+#include "launch/job_step/step_nodes.h"
 #include "launch/job_step/step_recipe.h"
 #include "launch/job_step/step_record.h"
 #include "launch/task/task.h"
@@ -23,8 +24,9 @@ struct job_step_settings {
 /* Why the step has ended an incarnation. task->cut_off has the words. */
 enum job_step_wish {
     JOB_STEP_NO_WISH,
-    JOB_STEP_RESEAT, /* The members are to sit elsewhere, and the step goes on. */
-    JOB_STEP_END     /* Another start would end in the same way. */
+    JOB_STEP_RESEAT,    /* The members are to sit elsewhere, and the step goes on. */
+    JOB_STEP_TIMED_OUT, /* The user wants no further start, whatever has ended this one. */
+    JOB_STEP_END        /* Another start would end in the same way. */
 };
 
 /* One start of the user's line. */
@@ -42,6 +44,7 @@ struct step_start {
     struct {
         bool is_complete;
         double due_s, pause_s;
+        double missed_s; /* The tasks did not run yet at this time. */
         uint32_t counts[HOSTS_MAX];
     } search; /* for the launcher's tasks, by the keepers */
 };
@@ -51,7 +54,12 @@ struct job_step {
     const struct job_step_settings *settings; /* NULL: the task has no job step */
     struct step_record record;
     struct step_start start;
+    struct step_nodes nodes;
     struct step_recipe recipe;
+    struct {
+        double first_s, asked_s;
+        int64_t saved_step; /* the newest checkpoint at that request */
+    } early;                /* the first checkpoints of a step on one node */
     int start_count;
     int exit_status; /* with which the newest step has ended by itself, or 0 */
     enum job_step_wish wish;

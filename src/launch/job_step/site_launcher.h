@@ -2,32 +2,59 @@
 #ifndef LAUNCH_SITE_LAUNCHER_H
 #define LAUNCH_SITE_LAUNCHER_H
 
-/* A field is NULL if the launcher lacks that feature. Lists end with NULL. */
+#include <stdbool.h>
+
+/* What onward does with an option. A *directed* start is one whose nodes onward has chosen. */
+enum option_role {
+    OPTION_KEPT,       /* Each start gets it as it is. */
+    OPTION_NODES,      /* A directed start gets its own nodes instead, */
+    OPTION_NODE_COUNT, /* and their count. */
+    OPTION_TASK_COUNT, /* A directed start that lacks it gets the count of the first start. */
+    OPTION_NODE_TASKS, /* It is kept, and spares the launcher from counting the tasks. */
+    OPTION_PLACES,     /* It chooses nodes in another way. A directed start loses it. */
+    OPTION_RELATIVE,   /* The same. The first start names the nodes that it means. */
+    OPTION_EXCLUDES,   /* The same, and these nodes are no spares. */
+    OPTION_PINS,       /* Only the launcher knows which nodes fit, so no start is directed. */
+    OPTION_ORDER,      /* The same if its value is "arbitrary". */
+    OPTION_OVERLAP,    /* A restart gets it if only its own former step is in its way. */
+    OPTION_EXCLUSIVE,  /* The launcher refuses it beside that one, so it becomes the next one. */
+    OPTION_EXACT,
+    OPTION_CPU_MEMORY, /* Slurm counts it as used despite the overlap, so it becomes the next one,
+                        */
+    OPTION_MEMORY,     /* with 0 for all that the job has. */
+    OPTION_OPEN_MODE,  /* A restart appends. */
+    OPTION_IMPATIENT,  /* A restart loses it, since it may have to wait for its resources. */
+    OPTION_TIME,       /* A step that has used up this time does not start again. */
+    OPTION_EXPORT,     /* Its list gets onward's variables. */
+    OPTION_CONTAINER,  /* The ranks run in a container, */
+    OPTION_MOUNTS      /* whose mounts get onward's files. */
+};
+
+/* An optional value stands in the option's own word. */
+enum option_values { VALUES_NONE, VALUES_OPTIONAL, VALUES_ONE, VALUES_TWO };
+
+struct launcher_option {
+    enum option_role role;
+    enum option_values values;
+    const char *names;        /* with blanks; onward writes the first. NULL ends a table. */
+    const char *variables[3]; /* The launcher reads these in place of the option. */
+};
+
+/* A field is NULL if the launcher lacks that feature. Lists of variables end with NULL. */
 struct site_launcher {
     const char *name; /* of the row, as the task's record has it */
     /* Each process that the launcher starts has its number and their count in these variables.
      * Without them the line is one process on the host of onward's launcher. */
     const char *rank_variable, *size_variable;
-
-    /* A start on chosen nodes gets these options, each with its value as the next word. The lists
-     * have all spellings, and onward writes the first. A launcher without nodes_options takes no
-     * spare. */
-    const char *const *nodes_options, *const *node_count_options, *const *task_count_options;
-    /* Further options that choose nodes. With this list, nodes_options may name only some nodes. */
-    const char *const *placing_options;
-    const char *const *node_variables; /* These list the job's nodes, and get the healthy ones. */
-
-    const char *const *again_options; /* for each start that replaces another */
-    /* This option or this variable may keep variables from the ranks. */
-    const char *export_option, *export_variable;
-    /* One of these options or variables puts the ranks into a container, whose mounts the last two
-     * list. */
-    const char *const *container_options, *const *container_variables;
-    const char *mounts_option, *mounts_variable;
-    const char *const *flags;        /* common options that take no further word */
-    const char *const *pair_options; /* These take two further words. */
-    int end_signal;                  /* ends the launcher without a report, and without a wait */
+    const struct launcher_option *options; /* Without OPTION_NODES the line takes no spare. */
+    bool uses_getopt; /* Long names may be abbreviated, and letters may share a word. */
+    const char *node_variables[3]; /* These list the job's nodes, and get the healthy ones. */
+    int end_signal;                /* ends the launcher without a report, and without a wait */
 };
+
+/* Returns the launcher's first row with that role, or NULL. */
+const struct launcher_option *site_launcher_option(const struct site_launcher *launcher,
+                                                   enum option_role role);
 
 /* Returns the row of that name, or NULL. */
 const struct site_launcher *site_launcher_find(const char *name);

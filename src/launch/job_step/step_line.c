@@ -2,7 +2,6 @@
 #include "launch/job_step/step_line.h"
 
 #include <ctype.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +9,7 @@
 #include "base/job_step.h"
 #include "base/match.h"
 #include "base/mounts.h"
-#include "launch/programs/find.h"
+#include "launch/job_step/line_options.h"
 
 /* The variables that lead onward into the step's Pythons. */
 #define OWN_VARIABLES                                                                              \
@@ -19,26 +18,10 @@
 
 uint32_t step_line_find_command(const struct site_launcher *launcher, const struct texts *line)
 {
-    char path[PATH_MAX];
-    bool may_be_value = false;
-    uint32_t at = launcher->rank_variable ? 1 : 0;
-    for (; launcher->rank_variable && at < line->count; at++) {
-        const char *word = line->at[at];
-        bool is_option = *word == '-';
-        if (launcher->pair_options && is_one_of(word, launcher->pair_options) &&
-            at + 2 < line->count && !strchr(line->at[at + 1], '=')) {
-            at += 2;
-            may_be_value = false;
-            continue;
-        }
-        if (!is_option &&
-            (!may_be_value || find_program(word, path, sizeof path, NULL) == ONWARD_OK))
-            break;
-        may_be_value = is_option && !strchr(word, '=') &&
-                       !isdigit((unsigned char)word[strlen(word) - 1]) &&
-                       !(launcher->flags && is_one_of(word, launcher->flags));
-    }
-    return at;
+    struct line_option option = {.end = 0};
+    while (line_options_next(launcher, line, &option))
+        ;
+    return option.end;
 }
 
 /* A node's name counts where an address can begin. So a folder that is named after a node stays. */
@@ -90,39 +73,33 @@ static void add_renamed(struct step_line *line, struct texts *list, const struct
     free(renamed);
 }
 
-/* Returns the value of the option `name` in the word at *at, and moves *at to the value's word.
- * Returns NULL for another option. */
-static const char *take_value(const struct texts *line, uint32_t *at, const char *name)
-{
-    const char *word = line->at[*at], *rest = word + (name ? strlen(name) : 0);
-    if (!name || !begins_with(word, name))
-        return NULL;
-    if (!*rest)
-        return *at + 1 < line->count ? line->at[++*at] : NULL;
-    return *rest == '=' ? rest + 1 : strlen(name) == 2 ? rest : NULL;
-}
-
-static bool take_any(const struct texts *line, uint32_t *at, const char *const *names)
-{
-    for (const char *const *name = names; name && *name; name++)
-        if (take_value(line, at, *name))
-            return true;
-    return false;
-}
-
 const char *step_line_find_nodes(const struct site_launcher *launcher, const struct texts *line,
                                  bool *is_file)
 {
-    uint32_t command = step_line_find_command(launcher, line);
-    for (uint32_t at = 1; at < command; at++) {
-        for (const char *const *name = launcher->nodes_options; name && *name; name++) {
-            const char *value = take_value(line, &at, *name);
-            *is_file = strchr(*name, 'f') != NULL;
-            if (value)
-                return value;
-        }
+    for (struct line_option option = {.end = 0}; line_options_next(launcher, line, &option);) {
+        const char *word = line->at[option.first];
+        *is_file = memchr(word, 'f', strcspn(word, "=")) != NULL;
+        if (option.role == OPTION_NODES)
+            return option.value;
     }
     return NULL;
+}
+
+static const char *find_given(const struct step_line_plan *plan, enum option_role role)
+{
+    return line_options_find(plan->launcher, plan->line, NULL, role);
+}
+
+/* Adds the launcher's option with that role, and returns false if it has none. `value` may be NULL.
+ */
+static bool add_option(const struct step_line_plan *plan, enum option_role role, const char *value,
+                       struct texts *words)
+{
+    const struct launcher_option *row = site_launcher_option(plan->launcher, role);
+    if (row)
+        texts_add(words, "%.*s%s%s", (int)strcspn(row->names, " "), row->names, value ? "=" : "",
+                  value ? value : "");
+    return row != NULL;
 }
 
 /* Returns what has to stand before onward's variables in a list of exported ones, or NULL if the
@@ -133,16 +110,15 @@ static const char *kept_exports(const char *list)
     return is_all || strstr(list, ",ALL") ? NULL : strcasecmp(list, "NONE") ? list : "";
 }
 
-static void add_count(const struct step_line_plan *plan, const char *const *options, uint32_t count,
-                      struct texts *words)
+static void add_exports(const struct step_line_plan *plan, const char *given, struct texts *words)
 {
-    uint32_t command = step_line_find_command(plan->launcher, plan->line);
-    for (uint32_t at = 1; at < command; at++)
-        count = take_any(plan->line, &at, options) ? 0 : count;
-    if (!options || count == 0)
-        return;
-    texts_add(words, "%s", options[0]);
-    texts_add(words, "%u", count);
+    const char *kept = kept_exports(given);
+    if (kept)
+        texts_add(words, "%s=%s%s" OWN_VARIABLES,
+                  site_launcher_option(plan->launcher, OPTION_EXPORT)->names, kept,
+                  *kept ? "," : "");
+    else
+        add_option(plan, OPTION_EXPORT, given, words);
 }
 
 static bool is_of_host(const char *pair)
@@ -160,31 +136,28 @@ static bool has_name(const struct texts *texts, const struct texts *names)
     return false;
 }
 
+/* Returns 0 for a range or a suffix, too. */
+static long find_count(const struct step_line_plan *plan, enum option_role role)
+{
+    const char *given = find_given(plan, role);
+    return !given || given[strspn(given, "0123456789")] ? 0 : strtol(given, NULL, 10);
+}
+
 /* Slurm deals the nodes to a job's steps in turns, and onward's own steps take turns too. Returns
- * how many of the job's first nodes the step asks for. A step on most of the nodes gets those that
- * it would get without onward. A smaller one may run beside others, and gets only a node that it
- * names. */
+ * how many of the job's first nodes the step asks for, from its --relative on. A small step that
+ * may run beside others gets only a node that it names. */
 static long count_first_nodes(const struct step_line_plan *plan)
 {
-    const struct site_launcher *launcher = plan->launcher;
-    uint32_t command = step_line_find_command(launcher, plan->line);
-    long node_count = 0;
-    if (plan->nodes || !launcher->placing_options || plan->job_nodes->count == 0 ||
-        texts_get(plan->environment, "SLURM_HOSTFILE"))
+    long job_count = (long)plan->job_nodes->count, node_count = find_count(plan, OPTION_NODE_COUNT);
+    if (plan->nodes || !site_launcher_option(plan->launcher, OPTION_RELATIVE) ||
+        find_given(plan, OPTION_NODES) || find_given(plan, OPTION_PLACES) ||
+        find_given(plan, OPTION_EXCLUDES) ||
+        !line_options_allow_spares(plan->launcher, plan->line, plan->environment))
         return 0;
-    for (uint32_t at = 1; at < command; at++) {
-        if (take_any(plan->line, &at, launcher->nodes_options) ||
-            take_any(plan->line, &at, launcher->placing_options))
-            return 0;
-        for (const char *const *name = launcher->node_count_options; *name; name++) {
-            const char *value = take_value(plan->line, &at, *name);
-            if (value) /* A range or a suffix leaves the choice to the launcher. */
-                node_count = value[strspn(value, "0123456789")] ? 0 : strtol(value, NULL, 10);
-        }
-    }
-    if (node_count >= (long)plan->job_nodes->count)
+    node_count = find_count(plan, OPTION_TASK_COUNT) == 1 ? 1 : node_count;
+    if (node_count >= job_count || find_count(plan, OPTION_RELATIVE) > job_count - node_count)
         return 0;
-    if (2 * node_count > (long)plan->job_nodes->count)
+    if (2 * node_count > job_count || plan->is_alone || find_given(plan, OPTION_RELATIVE))
         return node_count;
     return node_count > 1 &&
            (has_name(plan->line, plan->renames) || has_name(plan->environment, plan->renames));
@@ -192,16 +165,16 @@ static long count_first_nodes(const struct step_line_plan *plan)
 
 static void add_first_nodes(const struct step_line_plan *plan, struct texts *words)
 {
-    long count = count_first_nodes(plan);
+    long count = count_first_nodes(plan), first = find_count(plan, OPTION_RELATIVE);
     char *list = NULL;
     size_t size;
     if (count == 0)
         return;
     FILE *stream = open_memstream(&list, &size);
     for (long i = 0; stream && i < count; i++)
-        fprintf(stream, "%s%s", i > 0 ? "," : "", plan->job_nodes->at[i]);
+        fprintf(stream, "%s%s", i > 0 ? "," : "", plan->job_nodes->at[first + i]);
     if (stream && fclose(stream) == 0)
-        texts_add(words, "%s=%s", plan->launcher->nodes_options[0], list);
+        add_option(plan, OPTION_NODES, list, words);
     else
         words->lacks_memory = true;
     free(list);
@@ -211,35 +184,34 @@ static void add_first_nodes(const struct step_line_plan *plan, struct texts *wor
  * has taken a node from the job, because the job's variables then ask for too much. */
 static void add_own_options(const struct step_line_plan *plan, struct texts *words)
 {
-    const struct site_launcher *launcher = plan->launcher;
-    for (const char *const *each = launcher->again_options; plan->is_again && each && *each; each++)
-        texts_add(words, "%s", *each);
+    if (plan->overlaps)
+        add_option(plan, OPTION_OVERLAP, NULL, words);
+    if (plan->overlaps && find_given(plan, OPTION_EXCLUSIVE))
+        add_option(plan, OPTION_EXACT, NULL, words);
+    if (plan->overlaps && !find_given(plan, OPTION_MEMORY) &&
+        line_options_find(plan->launcher, plan->line, plan->environment, OPTION_CPU_MEMORY))
+        add_option(plan, OPTION_MEMORY, "0", words);
+    if (plan->is_again)
+        add_option(plan, OPTION_OPEN_MODE, "append", words);
     add_first_nodes(plan, words);
-    if (!plan->nodes || !launcher->nodes_options)
+    if (!plan->nodes || !add_option(plan, OPTION_NODES, NULL, words))
         return;
-    texts_add(words, "%s", launcher->nodes_options[0]);
     texts_add(words, "%s", plan->nodes);
-    add_count(plan, launcher->node_count_options, plan->node_count, words);
-    add_count(plan, launcher->task_count_options, plan->task_count, words);
+    if (add_option(plan, OPTION_NODE_COUNT, NULL, words))
+        texts_add(words, "%u", plan->node_count);
+    if (plan->task_count > 0 && !find_given(plan, OPTION_TASK_COUNT) &&
+        add_option(plan, OPTION_TASK_COUNT, NULL, words))
+        texts_add(words, "%u", plan->task_count);
 }
 
-/* Returns the user's mounts, or NULL if the launcher starts no container. The last option counts.
- */
-static const char *find_mounts(const struct step_line_plan *plan, uint32_t command)
+/* Returns the user's mounts, or NULL if the launcher starts no container. */
+static const char *find_mounts(const struct step_line_plan *plan)
 {
-    const struct site_launcher *launcher = plan->launcher;
-    bool has_container = false;
-    if (!launcher->mounts_option)
+    if (!line_options_find(plan->launcher, plan->line, plan->environment, OPTION_CONTAINER))
         return NULL;
-    const char *mounts = texts_get(plan->environment, launcher->mounts_variable);
-    for (const char *const *name = launcher->container_variables; *name; name++)
-        has_container |= texts_get(plan->environment, *name) != NULL;
-    for (uint32_t at = 1; at < command; at++) {
-        const char *given = take_value(plan->line, &at, launcher->mounts_option);
-        mounts = given ? given : mounts;
-        has_container |= take_any(plan->line, &at, launcher->container_options);
-    }
-    return !has_container ? NULL : mounts ? mounts : "";
+    const char *mounts =
+        line_options_find(plan->launcher, plan->line, plan->environment, OPTION_MOUNTS);
+    return mounts ? mounts : "";
 }
 
 static void add_mounts(const struct step_line_plan *plan, const char *given, struct texts *words)
@@ -255,36 +227,60 @@ static void add_mounts(const struct step_line_plan *plan, const char *given, str
             fprintf(stream, "%s%.*s", ftell(stream) > 0 ? "," : "", (int)length, path);
     }
     if (stream && fclose(stream) == 0)
-        texts_add(words, "%s=%s", plan->launcher->mounts_option, list);
+        add_option(plan, OPTION_MOUNTS, list, words);
     else
         words->lacks_memory = true;
     free(list);
 }
 
+static bool is_dropped(const struct step_line_plan *plan, enum option_role role)
+{
+    switch (role) {
+    case OPTION_NODES:
+    case OPTION_NODE_COUNT:
+    case OPTION_PLACES:
+    case OPTION_EXCLUDES:
+        return plan->nodes != NULL;
+    case OPTION_RELATIVE:
+        return plan->nodes || count_first_nodes(plan) > 0;
+    case OPTION_EXCLUSIVE:
+    case OPTION_CPU_MEMORY:
+        return plan->overlaps;
+    case OPTION_OPEN_MODE:
+    case OPTION_IMPATIENT:
+        return plan->is_again;
+    case OPTION_MOUNTS:
+        return find_mounts(plan) != NULL;
+    default:
+        return false;
+    }
+}
+
+static void add_given(const struct step_line_plan *plan, uint32_t first, uint32_t end,
+                      struct step_line *line)
+{
+    for (uint32_t at = first; at < end; at++)
+        add_renamed(line, &line->words, plan->nodes ? plan->renames : NULL, plan->line->at[at]);
+}
+
 static void build_words(const struct step_line_plan *plan, struct step_line *line)
 {
-    const struct site_launcher *launcher = plan->launcher;
     const struct texts *given = plan->line;
-    uint32_t command = step_line_find_command(launcher, given);
+    struct line_option option = {.first = 1};
     texts_add(&line->words, "%s", given->at[0]);
     add_own_options(plan, &line->words);
-    const char *mounts = find_mounts(plan, command);
+    const char *mounts = find_mounts(plan);
     if (mounts)
         add_mounts(plan, mounts, &line->words);
-    for (uint32_t at = 1; at < given->count; at++) {
-        if (at < command && ((plan->nodes && take_any(given, &at, launcher->nodes_options)) ||
-                             (mounts && take_value(given, &at, launcher->mounts_option))))
-            continue;
-        const char *exports = at < command ? take_value(given, &at, launcher->export_option) : NULL;
-        const char *kept = exports ? kept_exports(exports) : NULL;
-        if (kept)
-            texts_add(&line->words, "%s=%s%s" OWN_VARIABLES, launcher->export_option, kept,
-                      *kept ? "," : "");
-        else if (exports)
-            texts_add(&line->words, "%s=%s", launcher->export_option, exports);
-        else
-            add_renamed(line, &line->words, plan->nodes ? plan->renames : NULL, given->at[at]);
+    while (line_options_next(plan->launcher, given, &option)) {
+        if (option.role == OPTION_EXPORT)
+            add_exports(plan, option.value, &line->words);
+        else if (!is_dropped(plan, option.role))
+            add_given(plan, option.first, option.end, line);
+        else if (option.letters_before > 0)
+            texts_add(&line->words, "%.*s", 1 + option.letters_before, given->at[option.first]);
     }
+    add_given(plan, option.first, given->count, line);
 }
 
 static void build_environment(const struct step_line_plan *plan, struct step_line *line)
@@ -296,14 +292,15 @@ static void build_environment(const struct step_line_plan *plan, struct step_lin
         bool renames = plan->nodes && plan->renames_variables && !is_of_host(pair);
         add_renamed(line, environment, renames ? plan->renames : NULL, pair);
     }
-    for (const char *const *name = launcher->node_variables; plan->nodes && name && *name; name++)
+    for (const char *const *name = launcher->node_variables; plan->nodes && *name; name++)
         texts_set(environment, *name, "%s", plan->healthy_nodes);
-    const char *exports =
-        launcher->export_variable ? texts_get(environment, launcher->export_variable) : NULL;
-    const char *kept = exports ? kept_exports(exports) : NULL;
-    if (kept)
-        texts_set(environment, launcher->export_variable, "%s%s" OWN_VARIABLES, kept,
-                  *kept ? "," : "");
+    const struct launcher_option *row = site_launcher_option(launcher, OPTION_EXPORT);
+    for (int i = 0; row && row->variables[i]; i++) {
+        const char *exports = texts_get(environment, row->variables[i]);
+        const char *kept = exports ? kept_exports(exports) : NULL;
+        if (kept)
+            texts_set(environment, row->variables[i], "%s%s" OWN_VARIABLES, kept, *kept ? "," : "");
+    }
     const char *preloaded = texts_get(environment, "LD_PRELOAD");
     texts_set(environment, "LD_PRELOAD", "%s%s%s", preloaded ? preloaded : "",
               preloaded && *preloaded ? ":" : "", plan->entry_library);

@@ -12,6 +12,8 @@ struct step_line_plan {
     const struct site_launcher *launcher;
     const struct texts *line, *environment; /* the user's */
     bool is_again;                          /* Another start of the step has run before. */
+    bool overlaps;                          /* That one still holds the resources. */
+    bool is_alone; /* No other line of the job runs, or starts meanwhile. */
 
     /* NULL leaves the choice of nodes to the launcher. `renames` then has the names of the job's
      * first node, with itself as NEW, and the others are unused. */

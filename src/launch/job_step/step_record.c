@@ -55,6 +55,7 @@ int step_record_load(struct step_record *record, const char *run, const struct p
     record->line = texts_decode(json_object_get(root, "line"));
     record->line_nodes = texts_decode(json_object_get(root, "line_nodes"));
     snprintf(record->python, sizeof record->python, "%s", event_text(root, "python"));
+    snprintf(record->launchers, sizeof record->launchers, "%s", event_text(root, "launchers"));
     record->number = event_number(root, "number");
     json_decref(root);
     return code;
@@ -76,11 +77,11 @@ int step_record_save(const struct step_record *record, const char *run, const st
             json_pack("{s:s, s:i, s:o*}", "name", rank->name, "position", (int)rank->position,
                       "parent", rank->parent == LAYOUT_NONE ? NULL : json_integer(rank->parent)));
     return run_file_save(run, file_name,
-                         json_pack("{s:s, s:I, s:o, s:o, s:o, s:i, s:o}", "python", record->python,
-                                   "number", (json_int_t)record->number, "line",
-                                   texts_encode(&record->line), "line_nodes",
-                                   texts_encode(&record->line_nodes), "nodes", nodes, "tasks",
-                                   (int)layout->task_count, "ranks", ranks),
+                         json_pack("{s:s, s:s, s:I, s:o, s:o, s:o, s:i, s:o}", "launchers",
+                                   record->launchers, "python", record->python, "number",
+                                   (json_int_t)record->number, "line", texts_encode(&record->line),
+                                   "line_nodes", texts_encode(&record->line_nodes), "nodes", nodes,
+                                   "tasks", (int)layout->task_count, "ranks", ranks),
                          error);
 }
 
@@ -96,6 +97,13 @@ bool step_record_find_python(const char *run, char *path, size_t path_bytes)
     snprintf(path, path_bytes, "%s", event_text(root, "python"));
     json_decref(root);
     return *path != '\0';
+}
+
+void step_record_note_launcher(struct step_record *record, pid_t pid)
+{
+    char text[sizeof record->launchers] = "";
+    snprintf(text, sizeof text, "%d %.80s", (int)pid, record->launchers);
+    memcpy(record->launchers, text, sizeof text);
 }
 
 static void describe_node(const struct place *place, char text[NODE_TEXT_BYTES])

@@ -14,6 +14,7 @@ struct step_record {
      * text has a node's name and then its addresses, with blanks. */
     struct texts line, line_nodes;
     char python[PATH_MAX]; /* of rank 0, or "" */
+    char launchers[96];    /* the process IDs of the newest steps' launchers, each before a blank */
     int64_t number;        /* of the newest step; 0: none */
 };
 
@@ -27,6 +28,7 @@ void step_record_clear(struct step_record *record);
 /* Writes the Python of rank 0, and returns whether the record has one. */
 bool step_record_find_python(const char *run, char *path, size_t path_bytes);
 
+void step_record_note_launcher(struct step_record *record, pid_t pid);
 /* Takes the present nodes as those that the line was written for. */
 void step_record_note_line_nodes(struct step_record *record, const struct places *places);
 /* Returns NAME=NAME for the name and each address of a node. */

@@ -13,6 +13,7 @@
 #include "base/sandbox.h"
 #include "host/rank/rank_setup.h"
 #include "host/setup/stored_input.h"
+#include "launch/batch/job_script.h"
 #include "launch/job_step/step_environment.h"
 #include "launch/job_step/step_line.h"
 #include "launch/programs/first_versions.h"
@@ -170,12 +171,12 @@ static struct texts list_job_nodes(const struct job_step *step)
     return names;
 }
 
-static bool build_line(struct job_step *step, const struct texts *given, bool is_directed,
-                       struct step_line *line)
+static bool build_line(struct job_step *step, const struct texts *given, struct step_line *line)
 {
     const struct job_step_settings *settings = step->settings;
     const struct succession *succession = &step->task->settings->succession;
     struct texts environment = step_environment_get(), renames = {.at = NULL};
+    bool is_directed = step->nodes.is_directed;
     char *nodes = is_directed ? list_nodes(step, false) : NULL;
     char *healthy_nodes = is_directed ? list_nodes(step, true) : NULL;
     if (is_directed)
@@ -188,25 +189,29 @@ static bool build_line(struct job_step *step, const struct texts *given, bool is
             texts_set(&environment, *name, "%s", getenv(*name));
     step_recipe_set_variables(step, &environment);
     struct texts job_nodes = list_job_nodes(step);
+    bool goes_on = step->record.layout.rank_count > 0 ||
+                   (step_recipe_is_used(step) && step->task->incarnation > 1);
     char mounts[6 * PATH_MAX];
     list_mounts(step, mounts, sizeof mounts);
-    struct step_line_plan plan = {.launcher = settings->launcher,
-                                  .line = &words,
-                                  .environment = &environment,
-                                  .is_again = step->start_count > 0 || settings->is_resumed,
-                                  .nodes = healthy_nodes ? nodes : NULL,
-                                  .healthy_nodes = healthy_nodes,
-                                  .node_count = step->record.layout.node_count,
-                                  .task_count = step->record.layout.task_count,
-                                  .renames = &renames,
-                                  .job_nodes = &job_nodes,
-                                  .renames_variables =
-                                      !settings->is_resumed || succession->won.term > 0,
-                                  .folder = step->start.folder,
-                                  .mounts = mounts,
-                                  .entry = settings->entry,
-                                  .entry_library = settings->entry_library,
-                                  .files_library = settings->files_library};
+    struct step_line_plan plan = {
+        .launcher = settings->launcher,
+        .line = &words,
+        .environment = &environment,
+        .is_again = step->start_count > 0 || settings->is_resumed || goes_on,
+        .is_alone = job_script_has_one_line(),
+        .overlaps = step->nodes.overlaps,
+        .nodes = healthy_nodes ? nodes : NULL,
+        .healthy_nodes = healthy_nodes,
+        .node_count = step->record.layout.node_count,
+        .task_count = step->record.layout.task_count,
+        .renames = &renames,
+        .job_nodes = &job_nodes,
+        .renames_variables = !settings->is_resumed || succession->won.term > 0,
+        .folder = step->start.folder,
+        .mounts = mounts,
+        .entry = settings->entry,
+        .entry_library = settings->entry_library,
+        .files_library = settings->files_library};
     bool is_built = step_line_build(&plan, line) && !environment.lacks_memory &&
                     !renames.lacks_memory && !words.lacks_memory && !job_nodes.lacks_memory &&
                     is_directed == (plan.nodes != NULL);
@@ -229,7 +234,7 @@ static void await_last_writes(struct job_step *step)
 }
 
 /* The launcher has onward's own streams and process group, as it would have those of the shell. */
-int step_start_begin(struct job_step *step, bool is_directed, struct error *error)
+int step_start_begin(struct job_step *step, struct error *error)
 {
     struct step_line line = {.is_renamed = false};
     struct step_start *start = &step->start;
@@ -245,8 +250,7 @@ int step_start_begin(struct job_step *step, bool is_directed, struct error *erro
         return code;
     if (code == ONWARD_OK && has_recipe)
         code = step_recipe_prepare(step, &changed, input, error);
-    if (code == ONWARD_OK &&
-        !build_line(step, has_recipe ? &changed : &step->record.line, is_directed, &line))
+    if (code == ONWARD_OK && !build_line(step, has_recipe ? &changed : &step->record.line, &line))
         code = error_set(error, ONWARD_ERR_MEMORY, "no memory for the line of the job step");
     texts_clear(&changed);
     struct child_plan plan = {.arguments = line.words.at,
@@ -263,6 +267,7 @@ int step_start_begin(struct job_step *step, bool is_directed, struct error *erro
     if (code != ONWARD_OK)
         return code;
     child_spare(start->launcher.pid);
+    step_record_note_launcher(&step->record, start->launcher.pid);
     step->start_count++;
     step->exit_status = 0;
     start->begun_s = clock_now_s();

@@ -6,8 +6,8 @@
 
 enum { STEP_TURN_MS = 20 }; /* of a wait for the step's end */
 
-/* Starts the user's line, on the layout's nodes if `is_directed`. */
-int step_start_begin(struct job_step *step, bool is_directed, struct error *error);
+/* Starts the user's line, as step_nodes_choose has decided. */
+int step_start_begin(struct job_step *step, struct error *error);
 /* Lets the processes of the step outlive the batch system's signals (src/entry). */
 int step_start_shield(const struct job_step *step, struct error *error);
 /* Kills the step on all hosts. With grace its processes first get SIGTERM, and time to exit. */

@@ -78,3 +78,15 @@ bool end_time_parse(const char *text, double now_s, double *end_time_s)
     }
     return parse_moment(text, end_time_s);
 }
+
+double end_time_parse_limit_s(const char *text)
+{
+    unsigned days, parts[3] = {0, 0, 0};
+    if (!isdigit((unsigned char)*text))
+        return 0;
+    bool has_days = sscanf(text, "%9u-%9u:%9u:%9u", &days, &parts[0], &parts[1], &parts[2]) > 1;
+    bool has_hours = has_days || sscanf(text, "%9u:%9u:%9u", &parts[0], &parts[1], &parts[2]) == 3;
+    double minutes =
+        has_hours ? 60.0 * parts[0] + parts[1] + parts[2] / 60.0 : parts[0] + parts[1] / 60.0;
+    return 60 * ceil(minutes + (has_days ? 1440.0 * days : 0));
+}

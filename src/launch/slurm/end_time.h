@@ -8,4 +8,8 @@
  * 1970, and +SECONDS after now_s. Returns false for anything else. */
 bool end_time_parse(const char *text, double now_s, double *end_time_s);
 
+/* Parses a time limit of Slurm: M, M:S, H:M:S, D-H, D-H:M or D-H:M:S. Returns whole minutes in
+ * seconds, or 0 for any other text. */
+double end_time_parse_limit_s(const char *text);
+
 #endif

@@ -15,4 +15,5 @@ liblaunch_la_SOURCES += \
 	src/launch/slurm/slurm_news.h \
 	src/launch/slurm/slurm_reach.c \
 	src/launch/slurm/slurm_script.c \
-	src/launch/slurm/slurm_script.h
+	src/launch/slurm/slurm_script.h \
+	src/launch/slurm/slurm_shed.c

@@ -40,6 +40,13 @@ int slurm_check_job(struct error *error);
  * limit. A refusal is ONWARD_ERR_IO with Slurm's message. */
 int slurm_give_host(const struct places *places, const char *host, struct error *error);
 
+/* The first function runs the second one in the background, as `onward-host shed HOST,...'. */
+void slurm_shed_hosts(const struct places *places, const struct hosts *lost);
+int slurm_shed(const char *list);
+
+/* The name of onward's own steps, before that of their task. */
+#define SLURM_OWN_STEP "onward:"
+
 /* `onward-host reach HOST COMMAND...': runs a shell command on a host of this job or of a joined
  * job. The command gets its own job step, which shares the job's resources and can fail alone.
  * Returns only if srun cannot be started. */

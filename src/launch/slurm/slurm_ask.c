@@ -103,6 +103,39 @@ int slurm_ask_hosts(struct hosts *hosts, struct error *error)
     return error_set(error, ONWARD_ERR_IO, "squeue: %s", result.error_line);
 }
 
+/* A large job has more steps than the answer has room for. The launcher is silent meanwhile, so the
+ * limit is short. */
+void slurm_list_steps(const struct places *places, const char *launchers, struct batch_steps *steps)
+{
+    static const double limit_s = 4;
+    static const char script[] =
+        "scontrol -o show step \"$1\" | awk -v task=\"$ONWARD_TASK\" -v own=\" $2\" '\n"
+        "function value(key, text) { text = $0; sub(\".* \" key, \"\", text); sub(/ .*/, \"\", "
+        "text); return text }\n"
+        "$1 !~ /^StepId=/ || $1 ~ /(batch|extern|interactive)$/ { next }\n"
+        "/ Name=" SLURM_OWN_STEP "/ { if (value(\"Name=" SLURM_OWN_STEP
+        "\") != task) print \"!other\"; next }\n"
+        "index(own, \" \" value(\"SrunHost:Pid=[^ ]*:\") \" \") { print \"!own\"; next }\n"
+        "{ print \"!other\"; print value(\"NodeList=\") }' | LC_ALL=C sort -u";
+    const char *const command[] = {"sh", "-c", script, "sh", slurm_job_name(), launchers, NULL};
+    char *rest;
+    if (!slurm_ask((char *const *)command, limit_s, &result))
+        return;
+    for (const char *line = strtok_r(result.output, "\n", &rest); line;
+         line = strtok_r(NULL, "\n", &rest)) {
+        struct hosts nodes = {.list = NULL};
+        steps->has_own |= !strcmp(line, "!own");
+        steps->has_others |= !strcmp(line, "!other");
+        hosts_parse_list(line, "", &nodes, NULL); /* The other lines leave the list empty. */
+        for (uint32_t i = 0; i < nodes.count; i++) {
+            const struct place *place = places_find(places, nodes.list[i].name);
+            if (place)
+                steps->is_busy[place - places->list] = true;
+        }
+        hosts_clear(&nodes);
+    }
+}
+
 /* These errors are permanent, so a retry is useless. */
 static const char *const refusals[] = {"presently disabled", "ermission denied", "Only batch jobs",
                                        NULL};
@@ -166,8 +199,12 @@ void slurm_avoid_hosts(const char *hosts)
             result.error_line);
         return;
     }
-    if (slurm_ask((char *const[]){(char *)"scontrol", (char *)"update", job, nodes, NULL},
-                  query_limit_s, &result))
+    const char *obstacle = slurm_try_excluding(strchr(nodes, '=') + 1);
+    if (obstacle)
+        say("warning: job %s may get %s again, since it might never start otherwise: %s",
+            slurm_job_name(), hosts, obstacle);
+    else if (slurm_ask((char *const[]){(char *)"scontrol", (char *)"update", job, nodes, NULL},
+                       query_limit_s, &result))
         say("job %s excludes %s from now on", slurm_job_name(), hosts);
     else
         say("warning: job %s may get %s again: scontrol: %s", slurm_job_name(), hosts,

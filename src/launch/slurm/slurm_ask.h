@@ -5,7 +5,7 @@
 #include <stdbool.h>
 
 #include "base/process/captured_command.h"
-#include "launch/hosts/hosts.h"
+#include "launch/batch/batch.h"
 
 /* Runs squeue, sinfo or scontrol for at most limit_s. The user's SQUEUE_* and SINFO_* variables are
  * ignored, because some hide jobs and nodes. Times are printed in seconds since 1970. Returns false
@@ -23,6 +23,10 @@ const char *slurm_ask_end_time(void);
 /* Asks which nodes the job still has, since Slurm removes lost ones. The caller clears hosts. A
  * failure returns ONWARD_ERR_IO with Slurm's message. */
 int slurm_ask_hosts(struct hosts *hosts, struct error *error);
+
+/* See struct batch_system. */
+void slurm_list_steps(const struct places *places, const char *launchers,
+                      struct batch_steps *steps);
 
 /* Requeues the job, which must be running, and prints the result. If Slurm's controller does not
  * answer, the request is repeated while the job exists, for at most a day. If the job may not be

@@ -45,6 +45,8 @@ static bool run_helper(int argc, char **argv, int *exit_code)
     const char *word = argc > 1 ? argv[1] : "";
     if (!strcmp(word, "reach"))
         *exit_code = slurm_reach(argc - 2, argv + 2);
+    else if (argc == 3 && !strcmp(word, "shed"))
+        *exit_code = slurm_shed(argv[2]);
     else if (argc == 2 && !strcmp(word, "hear"))
         *exit_code = slurm_hear();
     else if (argc == 2 && !strcmp(word, "watch"))
@@ -95,6 +97,10 @@ const struct batch_system slurm_batch = {.name = "Slurm",
                                          .find_preemption = slurm_find_preemption,
                                          .remaining_hosts = slurm_ask_hosts,
                                          .give_host = slurm_give_host,
+                                         .shed_hosts = slurm_shed_hosts,
+                                         .list_steps = slurm_list_steps,
+                                         .asked_limit_s = slurm_asked_limit_s,
+                                         .restore_limit = slurm_restore_limit,
                                          .requeue = slurm_requeue,
                                          .avoid_hosts = slurm_avoid_hosts,
                                          .end_job = slurm_end_job,

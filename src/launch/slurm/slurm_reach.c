@@ -18,6 +18,7 @@
 #include "launch/hosts/link.h"
 #include "launch/slurm/slurm.h"
 #include "launch/slurm/slurm_joined.h"
+#include "store/rundir/rundir.h"
 
 extern char **environ;
 
@@ -102,10 +103,28 @@ static char *choose_gpus(bool is_helper, uint32_t count, char *text, size_t text
     return text;
 }
 
+/* Since 24.05 a step with -c and without -n waits for nodes that have no other step, even an
+ * overlapping one. Only an external launcher's step does not count, but Slurm ignores its
+ * --network. That option matters with Slingshot, where a node has virtual networks (VNIs) for few
+ * steps. An older srun ignores the variable, while it would refuse the option. */
+static void stand_aside(bool is_helper)
+{
+    const char *beside = getenv(LINK_BESIDE_STEP), *options = getenv(LINK_STEP_OPTIONS);
+    bool has_slingshot = getenv("SLINGSHOT_VNIS") || access("/sys/class/cxi", F_OK) == 0;
+    bool has_network = has_slingshot || (options && strstr(options, "--network"));
+    if (beside && !(has_network && strstr(beside, LINK_COUNTS_TASKS)))
+        setenv("SLURM_EXTERNAL_LAUNCHER", "yes", 1);
+    else if (has_slingshot && (is_helper || (beside && strstr(beside, LINK_ONLY_TCP))))
+        setenv("SLURM_NETWORK", "no_vni", 1);
+}
+
 /* The user's options come last, so that they win. Returns only after a failure. */
 static int become_srun(const char *host, const char *gpu_option, const char *more,
                        const char *command)
 {
+    char name[RUNDIR_TASK_BYTES + 32];
+    const char *task = getenv("ONWARD_TASK");
+    snprintf(name, sizeof name, "--job-name=" SLURM_OWN_STEP "%s", task ? task : "");
     const char *words[MAX_WORDS] = {"srun",
                                     "--overlap",
                                     "--no-kill",
@@ -117,6 +136,7 @@ static int become_srun(const char *host, const char *gpu_option, const char *mor
                                     "--export=ALL",
                                     "--unbuffered",
                                     "--kill-on-bad-exit=0",
+                                    name,
                                     "--nodelist",
                                     host,
                                     gpu_option};
@@ -162,10 +182,7 @@ int slurm_reach(int argc, char **argv)
     }
     /* One worker without memory must not end the step. An srun before 24.11 lacks the option. */
     setenv("SLURM_OOM_KILL_STEP", "0", 1);
-    /* Since 24.05 a step with -c and without -n waits for nodes that have no other step, even an
-     * overlapping one. Only an external launcher's step does not count. */
-    if (getenv(LINK_BESIDE_STEP))
-        setenv("SLURM_EXTERNAL_LAUNCHER", "yes", 1);
+    stand_aside(is_helper);
     int exit_code =
         become_srun(argv[0], gpu_option, is_helper ? NULL : getenv(LINK_STEP_OPTIONS), command);
     free(command);

@@ -4,6 +4,7 @@
 #include "launch/slurm/slurm_script.h"
 
 #include <dirent.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 #include "launch/batch/job_book.h"
 #include "launch/batch/job_script.h"
 #include "launch/mpirun/environment.h"
+#include "launch/slurm/end_time.h"
 #include "launch/slurm/slurm.h"
 #include "launch/slurm/slurm_ask.h"
 
@@ -61,7 +63,7 @@ const char *slurm_script_option(const char *script, const char *name)
             at += strspn(at, " \t");
             if (strchr("#\n", *at))
                 break;
-            if (!strncmp(at, name, length) && strchr("= \t\n", at[length]))
+            if (!strncmp(at, name, length) && (length == 2 || strchr("= \t\n", at[length])))
                 value = at + length + strspn(at + length, "= \t\"'");
         }
     }
@@ -133,6 +135,91 @@ enum batch_preemption slurm_find_preemption(void)
     return ends + 1 < most ? PREEMPTION_REQUEUES : PREEMPTION_IS_REMEMBERED;
 }
 
+/* ---- options that the record lacks ---- */
+
+/* Returns sbatch's own options as a directive. Before 26.05 only the accounting has them. */
+static const char *find_submit_line(void)
+{
+    static char text[PATH_MAX + 16];
+    char script[PATH_MAX];
+    if (*text || !show_job())
+        return text;
+    snprintf(script, sizeof script, "%s", read_field("Command", "\n"));
+    const char *line = read_field("SubmitLine", "\n"), *file = strrchr(script, '/');
+    if (!*line &&
+        ask((const char *[]){"sacct", "-nPX", "-o", "SubmitLine", "-j", slurm_job_name(), NULL},
+            &result))
+        line = result.output;
+    snprintf(text, sizeof text, "#SBATCH %.4000s", line);
+    char *arguments = strstr(text, file ? file + 1 : "--wrap");
+    if (arguments)
+        *arguments = '\0';
+    return text;
+}
+
+static const char *find_either(const char *text, const char *name, const char *letter)
+{
+    const char *value = text ? slurm_script_option(text, name) : NULL;
+    return value || !text ? value : slurm_script_option(text, letter);
+}
+
+static const char *find_job_option(const char *name, const char *letter, const char *variable)
+{
+    const char *value = find_either(find_submit_line(), name, letter);
+    value = value ? value : getenv(variable);
+    return value ? value : find_either(slurm_script_text(), name, letter);
+}
+
+bool slurm_has_no_kill(void)
+{
+    const char *value = find_job_option("--no-kill", "-k", "SBATCH_NO_KILL");
+    return value && !begins_with(value, "off");
+}
+
+/* Backfill overwrites the limit of a job with --time-min, and a requeue keeps the shorter one. */
+static double asked_limit_s;
+
+double slurm_asked_limit_s(void)
+{
+    return asked_limit_s;
+}
+
+/* Call this after show_job. */
+static void note_asked_limit(void)
+{
+    double limit_s = end_time_parse_limit_s(read_field("TimeLimit", " \n"));
+    if (!*read_field("TimeMin", " \n") || limit_s == 0)
+        return;
+    const char *value = find_job_option("--time", "-t", "SBATCH_TIMELIMIT");
+    asked_limit_s = fmax(limit_s, value ? end_time_parse_limit_s(value) : 0);
+}
+
+/* The owner may raise the limit of a job that waits, as far as its partition allows. A preempted
+ * job keeps its limit until its last process has ended. */
+void slurm_restore_limit(double limit_s)
+{
+    char job[128], limit[64], partition[256];
+    if (!show_job() || *read_field("Requeue", " \n") == '0' || *read_field("PreemptTime", " \n") ||
+        !is_one_of(read_field("JobState", " \n"),
+                   (const char *const[]){"COMPLETING", "PENDING", NULL}))
+        return;
+    double present_s = end_time_parse_limit_s(read_field("TimeLimit", " \n"));
+    snprintf(partition, sizeof partition, "%.255s", read_field("Partition", ", \n"));
+    double most_s = ask((const char *[]){"scontrol", "show", "partition", partition, NULL}, &result)
+                        ? end_time_parse_limit_s(read_field("MaxTime", " \n"))
+                        : 0;
+    limit_s = most_s > 0 ? fmin(limit_s, most_s) : limit_s;
+    if (present_s == 0 || limit_s <= present_s)
+        return;
+    snprintf(job, sizeof job, "JobId=%s", slurm_job_name());
+    snprintf(limit, sizeof limit, "TimeLimit=%.0f", limit_s / 60);
+    if (ask((const char *[]){"scontrol", "update", job, limit, NULL}, &result))
+        say("job %s asks for up to %.0f minutes again", slurm_job_name(), limit_s / 60);
+    else
+        say("warning: job %s keeps its shortened time limit: scontrol: %s", slurm_job_name(),
+            result.error_line);
+}
+
 /* ---- onward behind srun ---- */
 
 static bool is_srun_with_no_kill(pid_t pid)
@@ -190,8 +277,11 @@ static bool export_arguments(void)
 void slurm_prepare_requeue(void)
 {
     unsetenv(arguments_variable);
-    if (!show_job() || *read_field("Requeue", " \n") != '0' ||
-        *read_field("BatchFlag", " \n") == '0')
+    if (!show_job() || *read_field("BatchFlag", " \n") == '0')
+        return;
+    bool may_requeue = *read_field("Requeue", " \n") != '0';
+    note_asked_limit();
+    if (may_requeue)
         return;
     const char *obstacle = batch_variable("SLURM_ARRAY_TASK_ID") ? "it is an element of an array"
                            : !export_arguments() ? "`exec' or srun hides the script's arguments"
@@ -209,11 +299,13 @@ void slurm_prepare_requeue(void)
 
 void slurm_check_spare(void)
 {
-    const char *script = slurm_script_text();
-    if (script && !getenv("SBATCH_NO_KILL") && !slurm_script_option(script, "--no-kill") &&
-        !slurm_script_option(script, "-k"))
-        say("warning: the job script has no `#SBATCH --no-kill'. Unless sbatch got that option, "
-            "Slurm ends the job with a lost node, and the spare is of no use");
+    if (ask((const char *[]){"sh", "-c", "scontrol show config | grep -qi disable_job_shrink",
+                             NULL},
+            &result) &&
+        !slurm_has_no_kill())
+        say("warning: the job script has no `#SBATCH --no-kill', and this site lets no job give up "
+            "a "
+            "node. Slurm ends the job with a lost node, and the spare is of no use");
     if (slurm_ends_with_host())
         say("warning: Slurm kills this srun, and onward in it, soon after a node is lost: expected "
             "`onward srun' or `srun --no-kill onward'");
@@ -227,6 +319,8 @@ static const struct {
                 {"--account", NULL, "Account", " \n"},
                 {"--qos", NULL, "QOS", " \n"},
                 {"--time", NULL, "TimeLimit", " \n"},
+                {"--time-min", NULL, "TimeMin", " \n"},
+                {"--nodelist", NULL, "ReqNodeList", " \n"},
                 {"--constraint", NULL, "Features", " \n"},
                 {"--reservation", NULL, "Reservation", " \n"},
                 {"--licenses", NULL, "Licenses", " \n"},
@@ -255,8 +349,25 @@ static void write_option(FILE *command, const char *option, const char *value)
     quote_word(command, value);
 }
 
-/* The script's own --gpus-per-node shows in TresPerNode, and must not be asked for twice. */
-static void write_command(FILE *command)
+/* Since 26.05 an ordinary job has OverSubscribe=NO too, and another field tells. */
+static const char *find_exclusive_option(void)
+{
+    static const char *const options[][2] = {{"NODE", " --exclusive"},
+                                             {"USER", " --exclusive=user"},
+                                             {"MCS", " --exclusive=mcs"},
+                                             {"TOPO", " --exclusive=topo"}};
+    const char *value = read_field("Exclusive", " \n");
+    if (!*value && !strcmp(value = read_field("OverSubscribe", " \n"), "NO"))
+        value = "NODE";
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        if (!strcmp(value, options[i][0]))
+            return options[i][1];
+    return "";
+}
+
+/* The script's own --gpus-per-node shows in TresPerNode, and must not be asked for twice. With
+ * `excluded`, the command only tests whether the job could start without these nodes. */
+static void write_command(FILE *command, const char *excluded)
 {
     const char *script = slurm_script_text() ? slurm_script_text() : "";
     const char *dependency = batch_variable("SLURM_JOB_DEPENDENCY");
@@ -267,19 +378,22 @@ static void write_command(FILE *command)
     fputs(" || exit\nfile=", command);
     quote_word(command, read_field("Command", "\n"));
     fprintf(command, "\nscript() { scontrol write batch_script %s -; }\n", slurm_job_name());
-    fprintf(command,
-            "script | cmp -s - \"$file\" || file=/dev/stdin\n"
-            "script | sbatch --parsable --export=ALL --open-mode=append --no-kill --no-requeue "
-            "--dependency=afterany:%s%s",
-            slurm_job(), dependency && strstr(dependency, "singleton") ? ",singleton" : "");
-    if (!strcmp(read_field("OverSubscribe", " \n"), "NO"))
-        fputs(" --exclusive", command);
+    fputs("script | cmp -s - \"$file\" || file=/dev/stdin\n"
+          "script | sbatch --parsable --export=ALL --open-mode=append --no-kill --no-requeue",
+          command);
+    if (!excluded)
+        fprintf(command, " --dependency=afterany:%s%s", slurm_job(),
+                dependency && strstr(dependency, "singleton") ? ",singleton" : "");
+    fputs(find_exclusive_option(), command);
     for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
         if (!has_gpus || strcmp(settings[i].option, "--gres") != 0)
             write_option(command, settings[i].option,
                          settings[i].field ? read_field(settings[i].field, settings[i].ends)
                                            : getenv(settings[i].variable));
-    fprintf(command, " \"$file\"%s", getenv(arguments_variable));
+    if (asked_limit_s > 0)
+        fprintf(command, " --time=%.0f", asked_limit_s / 60);
+    write_option(command, "--test-only --exclude", excluded);
+    fprintf(command, " \"$file\"%s", excluded ? "" : getenv(arguments_variable));
 }
 
 /* The new job gets the variables with which this one began, less those of its allocation. */
@@ -303,29 +417,41 @@ static char **list_variables(char *follows)
     return pairs;
 }
 
-bool slurm_submit_again(void)
+/* Call this after show_job. `result` gets the answer. */
+static bool run_sbatch(const char *excluded)
 {
     char follows[PATH_MAX + 64], *text = NULL, **own = environ;
     const char *head = batch_variable(JOB_BOOK_VARIABLE);
     size_t size;
-    if (!getenv(arguments_variable) || !show_job() || *read_field("Requeue", " \n") != '0')
-        return false;
     snprintf(follows, sizeof follows, JOB_BOOK_FOLLOWS_VARIABLE "=%s", head ? head : "");
     FILE *command = open_memstream(&text, &size);
     if (command)
-        write_command(command);
+        write_command(command, excluded);
     char **pairs = command && fclose(command) == 0 ? list_variables(follows) : NULL;
     environ = pairs ? pairs : own;
     bool is_done = pairs && slurm_ask((char *const[]){(char *)"sh", (char *)"-c", text, NULL},
                                       submit_limit_s, &result);
     environ = own;
-    if (is_done)
+    if (!pairs)
+        snprintf(result.error_line, sizeof result.error_line, "out of memory");
+    free(pairs);
+    free(text);
+    return is_done;
+}
+
+const char *slurm_try_excluding(const char *nodes)
+{
+    return show_job() && run_sbatch(nodes) ? NULL : result.error_line;
+}
+
+bool slurm_submit_again(void)
+{
+    if (!getenv(arguments_variable) || !show_job() || *read_field("Requeue", " \n") != '0')
+        return false;
+    if (run_sbatch(NULL))
         say("job %s is submitted again, as job %.*s", slurm_job_name(),
             (int)strcspn(result.output, ";\n"), result.output);
     else
-        say("job %s cannot be submitted again: %s", slurm_job_name(),
-            pairs ? result.error_line : "out of memory");
-    free(pairs);
-    free(text);
+        say("job %s cannot be submitted again: %s", slurm_job_name(), result.error_line);
     return true;
 }

@@ -13,10 +13,17 @@ double slurm_signal_lead_s(const char *value);
 
 /* These are the functions of struct batch_system with the same names. */
 double slurm_warning_lead_s(void);
+double slurm_asked_limit_s(void);
+void slurm_restore_limit(double limit_s);
 void slurm_check_spare(void);
 void slurm_prepare_requeue(void);
 bool slurm_ends_with_host(void);
 enum batch_preemption slurm_find_preemption(void);
+
+/* Returns whether the job is known to have --no-kill. */
+bool slurm_has_no_kill(void);
+/* Returns NULL if a job like this one can start without these nodes, or else Slurm's objection. */
+const char *slurm_try_excluding(const char *nodes);
 
 /* If the job may not be requeued, submits its script as a job that follows it, and prints the
  * result. Returns false if it has not tried that. */

@@ -405,8 +405,11 @@ static void kill_mpirun(struct supervision *s)
     if (place)
         task_tell(&s->task, (struct supervisor_event){.type = SUPERVISOR_DAEMON_LOST,
                                                       .host = task_host_index(&s->task, place)});
-    task_tell(&s->task, (struct supervisor_event){.type = SUPERVISOR_AFTERMATH,
-                                                  .aftermath = cause_weigh(&s->cause)});
+    struct aftermath aftermath = cause_weigh(&s->cause);
+    if (cause_blame_spare(&s->cause, &aftermath))
+        health_release(&s->health, s->job_step.nodes.is_new);
+    task_tell(&s->task,
+              (struct supervisor_event){.type = SUPERVISOR_AFTERMATH, .aftermath = aftermath});
 }
 
 /* The hosts that a new launcher adopts have been working, and need no health check. */

@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
+#include "base/match.h"
 #include "base/portable.h"
 #include "base/say.h"
+#include "launch/follow/event.h"
 #include "launch/follow/failure.h"
 #include "launch/follow/rank_words.h"
 #include "store/rundir/run_file.h"
@@ -166,9 +168,11 @@ struct aftermath cause_weigh(struct cause *cause)
     if (!culprit || culprit->notice.request != NOTICE_REPEAT || cause->lost_host[0])
         cause->script.wish = WISH_NONE;
     describe(cause, outcome, cause->text, sizeof cause->text);
-    if (outcome == OUTCOME_CUT_OFF && !cause->lost_host[0] &&
-        cause->job_step->wish != JOB_STEP_NO_WISH) {
-        cause->script.wish = cause->job_step->wish == JOB_STEP_END ? WISH_END : WISH_RESTART;
+    if (cause->job_step->wish == JOB_STEP_TIMED_OUT ||
+        (outcome == OUTCOME_CUT_OFF && !cause->lost_host[0] &&
+         cause->job_step->wish != JOB_STEP_NO_WISH)) {
+        snprintf(cause->text, sizeof cause->text, "%s", task->cut_off);
+        cause->script.wish = cause->job_step->wish == JOB_STEP_RESEAT ? WISH_RESTART : WISH_END;
         snprintf(cause->script.reason, sizeof cause->script.reason, "%s", task->cut_off);
     }
     cause->is_bad_input = !monitor_has_opened(cause->monitor) &&
@@ -208,6 +212,27 @@ struct aftermath cause_weigh(struct cause *cause)
     if (cause->monitor->losses.exits.is_poison)
         aftermath.culprit.exit_status = cause->monitor->losses.exits.status;
     return aftermath;
+}
+
+/* A kill, a hang or a restart of onward's own says nothing of what a node has. */
+bool cause_blame_spare(struct cause *cause, struct aftermath *aftermath)
+{
+    struct job_step *step = cause->job_step;
+    const char *how = event_text(json_array_get(cause->ends.told, 0), "how");
+    if (!*how && step->exit_status != 0 && step->exit_status != 128 + SIGKILL &&
+        step->exit_status != 128 + SIGTERM)
+        how = cause->task->cut_off;
+    bool is_own_restart = aftermath->is_wanted && !begins_with(how, "raised");
+    if (!step->settings || !*how || is_own_restart || cause->task->supervisor.stop.is_asked ||
+        begins_with(how, "was killed") || cause->ends.kills || cause->lost_host[0] ||
+        cause->had_lost_daemon || step->wish == JOB_STEP_TIMED_OUT ||
+        !step_nodes_doubt_spare(step, how, aftermath->step, aftermath->is_bad_input))
+        return false;
+    cause->script.wish = WISH_NONE;
+    cause->monitor->losses.poison[0] = '\0';
+    aftermath->is_poisoned = false;
+    aftermath->is_wanted = true;
+    return true;
 }
 
 /* ---- the end of the task ---- */

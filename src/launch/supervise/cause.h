@@ -15,7 +15,7 @@ struct cause {
     struct task *task;
     struct monitor *monitor;
     const struct yield *yield;
-    const struct job_step *job_step;
+    struct job_step *job_step;
     struct script_news script;
     struct rank_ends ends;
     struct error disk_error; /* why the newest claim could not be written */
@@ -33,6 +33,9 @@ void cause_note_lost_host(struct cause *cause, const struct place *place, bool w
 
 /* Gathers the facts about the incarnation. Call it once, when its mpirun is dead. */
 struct aftermath cause_weigh(struct cause *cause);
+/* Returns whether a job step's new spare may have caused the failure (job_step/step_nodes.h). The
+ * aftermath then asks for a start that costs no restart. */
+bool cause_blame_spare(struct cause *cause, struct aftermath *aftermath);
 
 /* Writes the description, followed by the reason for each host that the incarnation has lost. The
  * names of those hosts are appended to `lost`, unless that is NULL. */

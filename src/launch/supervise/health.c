@@ -71,12 +71,19 @@ static uint32_t count_slots_left(const struct health *health, uint32_t i)
 static bool has_enough_without(const struct health *health, uint32_t host, uint32_t slots)
 {
     struct task *task = health->task;
+    uint32_t hosts = slots > 0;
     for (uint32_t i = 0; i < task->places->count; i++) {
         const struct supervised_host *other = &task->supervisor.hosts[i];
+        hosts += i != host && other->standing == STANDING_LISTED;
         if (i != host && other->standing == STANDING_LISTED &&
             (task->supervisor.starts == 0 || health->look_s == 0 || supervisor_host_answers(other)))
             slots += other->slots;
     }
+    /* The job could not avoid the host, and another allocation would be no better. */
+    if (task->supervisor.starts == 0 && task->settings->job.requeues &&
+        task->settings->waits_for_members &&
+        (hosts < health->least_hosts || slots < task->supervisor.policy.min_workers))
+        return false;
     return slots > 0 && (slots >= task->supervisor.policy.min_workers ||
                          supervisor_oversubscribes(&task->supervisor));
 }
@@ -156,6 +163,13 @@ static void release(struct health *health, const struct place *place)
             *each = (struct suspect){.last = each->last};
     if (blame->used > 0)
         settle(health);
+}
+
+void health_release(struct health *health, const bool *is_marked)
+{
+    for (uint32_t host = 0; host < health->task->places->count; host++)
+        if (is_marked[host])
+            release(health, &health->task->places->list[host]);
 }
 
 /* ---- evidence ---- */

@@ -24,6 +24,7 @@ struct health {
         uint32_t host;
         double at_s;                /* 0: none */
     } lost_daemon, survived_daemon; /* the newest, and the newest whose host still answered */
+    uint32_t least_hosts;           /* that the job step needs, or 0 */
     int64_t step, acquitted_step;
     double look_s, stepped_s;
 };
@@ -35,6 +36,8 @@ void health_close(struct health *health);
 void health_look(struct health *health);
 void health_take_evidence(struct health *health, const json_t *facts);
 void health_see_event(struct health *health, const json_t *event);
+/* Drops the evidence against each host that is marked. */
+void health_release(struct health *health, const bool *is_marked);
 /* The loss of this process will count as a hang. */
 void health_note_hang(struct health *health, int32_t pid);
 /* A host that twice loses mpirun's daemon, and yet answers the sweep, is quarantined. A lossy link

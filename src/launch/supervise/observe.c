@@ -504,7 +504,7 @@ void observe(struct supervision *s)
     child_await(&s->standby.child, 0);
     pump_output(s);
     mpirun_pump(&s->standby);
-    signals_look_at_batch(&s->task);
+    signals_look_at_batch(&s->signals);
     leadership_look(&s->leadership);
     growth_look(&s->growth);
     if (s->standby.child.pid > 0 && (s->standby.child.ended || mpirun_gives_up(&s->standby)))

@@ -36,6 +36,8 @@ int signals_open(struct signals *signals, struct error *error)
 
 void signals_close(struct signals *signals)
 {
+    if (signals->lost_count > 0)
+        batch_now()->shed_hosts(signals->task->places, &(struct hosts){.count = 0});
     /* A repeated warning must not cut the report and the requeue short. */
     if (signals->task->result->signal && signals->task->result->signal != SIGINT)
         sigaddset(&signals->before, signals->task->result->signal);
@@ -167,8 +169,39 @@ static void take_end_time(struct task *task, double job_end_s)
         task_put_request(task, &request);
 }
 
-void signals_look_at_batch(struct task *task)
+static bool is_lost(const struct task *task, uint32_t host)
 {
+    const struct place *place = &task->places->list[host];
+    return !place->is_local && !place->job[0] &&
+           task_host(task, place)->standing == STANDING_LISTED &&
+           !supervisor_host_answers(task_host(task, place));
+}
+
+static void shed_lost_hosts(struct signals *signals)
+{
+    const struct task *task = signals->task;
+    struct hosts lost = {.list = NULL};
+    uint32_t count = 0;
+    if (!task->supervisor.policy.by_batch || task->supervisor.state == TASK_REACHING ||
+        task->supervisor.state >= TASK_ENDING)
+        return;
+    for (uint32_t host = 0; host < task->places->count; host++)
+        count += is_lost(task, host);
+    if (count == signals->lost_count || !batch_now()->shed_hosts ||
+        !(lost.list = calloc(count + 1, sizeof *lost.list)))
+        return;
+    for (uint32_t host = 0; host < task->places->count; host++)
+        if (is_lost(task, host))
+            lost.list[lost.count++] = task->places->list[host].host;
+    batch_now()->shed_hosts(task->places, &lost);
+    signals->lost_count = count;
+    hosts_clear(&lost);
+}
+
+void signals_look_at_batch(struct signals *signals)
+{
+    struct task *task = signals->task;
+    shed_lost_hosts(signals);
     const struct batch_listener *listener = find_listener();
     struct batch_news item;
     if (task->settings->job.ends_with_host && task->result->hosts_lost > 0 &&

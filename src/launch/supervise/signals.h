@@ -16,7 +16,8 @@ struct signals {
     sigset_t before;      /* the signals that were blocked before */
     uint32_t heard_on[2]; /* the hosts of the batch system's listener, from 1; 0: none */
     bool is_listening;
-    double interrupt_s; /* when the last Ctrl-C came, or 0 */
+    uint32_t lost_count; /* of the hosts that the job is about to shed */
+    double interrupt_s;  /* when the last Ctrl-C came, or 0 */
 };
 
 /* Routes SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2 and SIGCHLD to fd. */
@@ -30,6 +31,6 @@ void signals_look(struct signals *signals);
  * first at each start, since the listener runs on the task's hosts. */
 void signals_listen(struct signals *signals);
 void signals_stop_listening(struct signals *signals);
-void signals_look_at_batch(struct task *task);
+void signals_look_at_batch(struct signals *signals);
 
 #endif

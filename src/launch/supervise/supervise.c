@@ -108,6 +108,9 @@ static int open_parts(struct supervision *s, struct error *error)
         code = leadership_inherit(&s->leadership, s->cause.text, sizeof s->cause.text, error);
     if (code == ONWARD_OK)
         code = rollback_carry_out(&s->rollback, &s->task, error);
+    if (code == ONWARD_OK)
+        code = job_step_open(&s->job_step, error);
+    s->health.least_hosts = s->job_step.record.layout.node_count;
     health_open(&s->health);
     if (s->task.settings->succession.won.term == 0)
         last_step_discard(&s->task);
@@ -117,8 +120,6 @@ static int open_parts(struct supervision *s, struct error *error)
         code = open_detector(s, error);
     if (code == ONWARD_OK)
         code = plain_open(&s->plain, error);
-    if (code == ONWARD_OK)
-        code = job_step_open(&s->job_step, error);
     if (code == ONWARD_OK)
         code = keepers_open(&s->task.keepers, s->task.places, &listener, s->task.settings->detect_s,
                             error);

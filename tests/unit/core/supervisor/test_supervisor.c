@@ -119,6 +119,17 @@ static void run_with(uint32_t members)
     report((struct task_progress){.members = members});
 }
 
+START_TEST(a_lost_spare_causes_no_restart)
+{
+    run_with(SLOTS);
+    tell(SUPERVISOR_HOST_SPARE, 1, true);
+    is_silent[1] = true;
+    assert_after(DO_GO_ON_WITHOUT, 5 + turn_s);
+    ck_assert_int_eq(s.state, TASK_RUNNING);
+    ck_assert_int_eq(counts[DO_KILL_MPIRUN], 0);
+}
+END_TEST
+
 START_TEST(the_first_start_waits_15_s_for_a_silent_host)
 {
     is_silent[1] = true;
@@ -370,6 +381,7 @@ int main(void)
     Suite *suite = suite_create("supervisor");
     TCase *tests = tcase_create("supervisor");
     tcase_add_checked_fixture(tests, set_up, NULL);
+    tcase_add_test(tests, a_lost_spare_causes_no_restart);
     tcase_add_test(tests, the_first_start_waits_15_s_for_a_silent_host);
     tcase_add_test(tests, a_silent_host_causes_a_restart_after_detect_s);
     tcase_add_test(tests, lost_hosts_get_a_last_try_when_the_wait_is_up);

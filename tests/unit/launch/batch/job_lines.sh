@@ -17,10 +17,11 @@ stand_in scontrol <<'END'
 cd "$STORY" || exit
 case "$1 $2" in
 'write batch_script') cat slurm_script ;;
-'show job') printf 'JobId=7 JobName=a b\n   Requeue=%s BatchFlag=1 TimeLimit=00:05:00 Account=(null)\n' "$([ -e forbidden ]; echo $?)" ;;
+'show job') printf 'JobId=7 JobName=a b\n   Requeue=%s BatchFlag=1 TimeLimit=00:05:00 Account=(null) %s\n' "$([ -e forbidden ]; echo $?)" "${FIELDS:-}" ;;
 requeue*) [ -e forbidden ] || { echo "$2" >>requeues; exit; }; echo 'Requested operation is presently disabled' >&2; exit 1 ;;
 esac
 END
+echo false | stand_in sacct
 stand_in sbatch <<'END'
 printf '%s\n' "$@" >submitted; env >submitted.env; echo 8
 END
@@ -134,6 +135,18 @@ for word in --dependency=afterany:7 '--job-name=a b' --time=00:05:00 'an argumen
 done
 ! grep ^SLURM_ submitted.env || fail "the new job has variables of the old one"
 allocate 8 0 SLURM_JOB_DEPENDENCY=afterany:7 "$(grep ^ONWARD_FOLLOWS submitted.env)"; ran b
+
+# The new job shares its nodes as this one does, in the words of any Slurm, and gets the time back that backfill has cut.
+for sharing in 'NO:--exclusive' 'USER:--exclusive=user' 'NO Exclusive=NO:' 'NO Exclusive=NODE:--exclusive'; do
+    story "sharing$starts" <<END
+#SBATCH -t1-2
+$line a
+END
+    touch stop.a forbidden
+    allocate 7 0 "FIELDS=TimeMin=00:02:00 OverSubscribe=${sharing%:*}"
+    [ "$(grep -e --exclusive submitted)" = "${sharing#*:}" ] || fail "$sharing: $(xargs <submitted)"
+    [ "$(grep -e --time submitted | tail -n 2 | xargs)" = '--time-min=00:02:00 --time=1560' ] || fail "the limits: $(xargs <submitted)"
+done
 
 # An earlier release has left the task, and no record of the job's lines.
 story older <<END

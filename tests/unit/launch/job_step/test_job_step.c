@@ -140,6 +140,22 @@ static const struct {
     {"srun|-N4|sh|n0", "A=b", false, "srun|-N4|sh|n0", "A", "b"},
     {"srun|-N1|sh|n0", "A=b", false, "srun|-N1|sh|n0", "A", "b"},
     {"srun|-N2|-x|n0|sh", "A=b", false, "srun|-N2|-x|n0|sh", "A", "b"},
+    {"srun|-N2|-r|1|sh", "A=b", false, "srun|--nodelist=n1,n2|-N2|sh", "A", "b"},
+    {"srun|-N2|-r|3|sh", "A=b", false, "srun|-N2|-r|3|sh", "A", "b"},
+    {"srun|-n4|--mem-per-cpu=1G|sh", "A=b", true,
+     "srun|--overlap|--mem=0|--open-mode=append|--nodelist|n2,n3|--nodes|2|-n4|sh", "A", "b"},
+    {"srun|-N3|-m|arbitrary|sh", "A=b", false, "srun|-N3|-m|arbitrary|sh", "A", "b"},
+    {"srun|-N3|sh|:|sh", "A=b", false, "srun|-N3|sh|:|sh", "A", "b"},
+    {"srun|-N3|sh", "SLURM_HOSTFILE=f", false, "srun|-N3|sh", "SLURM_HOSTFILE", "f"},
+    {"srun|--exclusive|-I|-r1|sh", "SRUN_EXPORT_ENV=NONE", false, "srun|--exclusive|-I|-r1|sh",
+     "SRUN_EXPORT_ENV", OWN},
+    {"srun|-J|sh|--exclusive|--rel|1|-luN2-3|-n4|-I5|--open-mode|truncate|--|t|-r1", "A=b", true,
+     "srun|--overlap|--exact|--open-mode=append|--nodelist|n2,n3|--nodes|2|-J|sh|-lu|-n4|--|t|-r1",
+     "A", "b"},
+    {"srun|--of-plugin|value|-x|n0|-F|nodes|--whole|./t|-N1", "A=b", true,
+     "srun|--overlap|--open-mode=append|--nodelist|n2,n3|--nodes|2|--ntasks|4|--of-plugin|value|--"
+     "whole|./t|-N1",
+     "A", "b"},
 };
 
 START_TEST(the_line_changes_only_where_it_must)
@@ -155,6 +171,7 @@ START_TEST(the_line_changes_only_where_it_must)
                                   .line = &given,
                                   .environment = &variables,
                                   .is_again = lines[_i].is_moved,
+                                  .overlaps = lines[_i].is_moved,
                                   .nodes = lines[_i].is_moved ? "n2,n3" : NULL,
                                   .healthy_nodes = "n2,n3,n4",
                                   .node_count = 2,

@@ -2,6 +2,8 @@
 #include <unistd.h>
 
 #include "launch/batch/batch.h"
+#include "launch/batch/job_script.h"
+#include "launch/slurm/end_time.h"
 #include "launch/slurm/slurm.h"
 #include "launch/slurm/slurm_ask.h"
 #include "run_suite.h"
@@ -140,6 +142,27 @@ START_TEST(keeps_growing_jobs_off_nvlink_only_with_imex)
 }
 END_TEST
 
+START_TEST(reads_time_limits)
+{
+    static const struct {
+        const char *text;
+        int minutes;
+    } limits[] = {{"90", 90}, {"1:01", 2}, {"2:03:00", 123}, {"1-1:05", 1505}, {"UNLIMITED", 0}};
+    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
+        ck_assert_int_eq((int)end_time_parse_limit_s(limits[i].text), 60 * limits[i].minutes);
+}
+END_TEST
+
+START_TEST(finds_the_habits_of_a_script)
+{
+    ck_assert(job_script_launches_later("${ONWARD} srun a\nonward srun b\nif x; then srun c; fi"));
+    ck_assert(
+        !job_script_launches_later("srun a\nonward srun b\n# srun c\nonward srun d\nmy-srun e\n"));
+    ck_assert(job_script_submits("#!/bin/sh\ntrap 'sbatch $0' EXIT"));
+    ck_assert(!job_script_submits("#SBATCH -N 2\n# sbatch job.sh\nscontrol show hostnames\n"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("slurm_ask");
@@ -155,6 +178,8 @@ int main(void)
     tcase_add_test(tests, asks_once_for_the_end_of_the_time);
     tcase_add_test(tests, knows_no_end_without_a_limit);
     tcase_add_loop_test(tests, keeps_growing_jobs_off_nvlink_only_with_imex, 0, 2);
+    tcase_add_test(tests, reads_time_limits);
+    tcase_add_test(tests, finds_the_habits_of_a_script);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }

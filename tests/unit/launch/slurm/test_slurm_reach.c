@@ -124,6 +124,31 @@ START_TEST(uses_the_network_of_the_whole_job)
 }
 END_TEST
 
+static const struct {
+    bool has_slingshot;
+    const char *beside, *expected;
+} kinds[] = {{false, NULL, "/\n"},
+             {false, "counted,tcp", "yes/\n"},
+             {true, "counted,tcp", "/no_vni\n"},
+             {true, "counted,", "/\n"},
+             {true, ",tcp", "yes/\n"}};
+
+START_TEST(takes_nothing_from_the_users_step)
+{
+    char output[64];
+    if (!kinds[_i].has_slingshot && access("/sys/class/cxi", F_OK) == 0)
+        return;
+    begin_array_job();
+    if (kinds[_i].has_slingshot)
+        setenv("SLINGSHOT_VNIS", "1024", 1);
+    if (kinds[_i].beside)
+        setenv("ONWARD_BESIDE_STEP", kinds[_i].beside, 1);
+    reach("$SLURM_EXTERNAL_LAUNCHER/$SLURM_NETWORK", output, sizeof output);
+    ck_assert_str_eq(output, kinds[_i].expected);
+    end_job();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("slurm_reach");
@@ -135,6 +160,7 @@ int main(void)
     tcase_add_test(tests, asks_for_no_gpus_where_there_are_none);
     tcase_add_test(tests, knows_the_array_on_a_joined_host);
     tcase_add_loop_test(tests, uses_the_network_of_the_whole_job, 0, 2);
+    tcase_add_loop_test(tests, takes_nothing_from_the_users_step, 0, sizeof kinds / sizeof *kinds);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
