@@ -22,6 +22,11 @@ libbase_la_SOURCES = \
 	src/base/inject.h \
 	src/base/idle.c \
 	src/base/idle.h \
+	src/base/file_facts.h \
+	src/base/job_files.c \
+	src/base/job_files.h \
+	src/base/stream_files.c \
+	src/base/stream_files.h \
 	src/base/job_step.h \
 	src/base/mounts.h \
 	src/base/old_libc.h \

@@ -11,6 +11,7 @@
 #include "files/arrive.h"
 #include "files/first_inputs.h"
 #include "files/follow.h"
+#include "files/made_inputs.h"
 #include "files/prepared.h"
 #include "files/sandbox.h"
 #include "files/scratch.h"
@@ -251,12 +252,17 @@ bool call_begin(struct call *call, enum intent intent, int directory, const char
     call->flags = flags;
     call->stream = NULL;
     call->is_locked = call->is_created = call->is_followed = false;
-    if (!call_is_watched() || !path || !*path ||
-        (call->intent <= INTENT_ALTER && !is_redirected(path) && !first_inputs_are_wanted() &&
-         !(intent == INTENT_OPEN && notes_reads())))
+    if (!call_is_watched() || !path || !*path)
+        return true;
+    bool reads_input = intent == INTENT_OPEN && (!writes(flags) || may_only_read(flags)) &&
+                       made_inputs_may_be(directory, path);
+    if (call->intent <= INTENT_ALTER && !is_redirected(path) && !first_inputs_are_wanted() &&
+        !(intent == INTENT_OPEN && notes_reads()) && !reads_input)
         return true;
     call_lock();
     bool goes_on = begin_locked(call, directory, follows, intent == INTENT_OPEN);
+    if (goes_on && call->is_followed && reads_input)
+        made_inputs_note(call->canonical);
     if (goes_on && call->is_followed && first_inputs_are_wanted())
         take_first_input(call, intent == INTENT_OPEN);
     /* The lock is not held across a call that may wait, as the opening of a pipe does. */

@@ -43,6 +43,7 @@ bool children_begin_program(const char *address)
     if (!family_join(address))
         return false;
     files_find_unfollowed();
+    files_find_memory_folders();
     if (files.phase == FILES_REPEATED_SETUP || files.phase == FILES_REPEATING) {
         if (!path_join(path, files.own, "/view") || entries_read(&view, path) != ONWARD_OK ||
             !scratch_begin(&view))

@@ -4,8 +4,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/vfs.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "files/alias.h"
@@ -14,39 +12,17 @@
 #include "files/children.h"
 #include "files/detach.h"
 #include "files/follow.h"
+#include "files/job.h"
 #include "files/kept.h"
 #include "files/mappings.h"
+#include "files/mirror.h"
 #include "files/rollback.h"
 #include "files/sandbox.h"
 #include "files/scratch.h"
+#include "files/step_logs.h"
 #include "files/written.h"
 
 static struct bytes newest_record;
-
-static int describe_task(const char *run_directory)
-{
-    struct stat status;
-    struct statfs system;
-    char root[PATH_MAX];
-    if (!realpath(run_directory, files.run) || stat(files.run, &status) != 0 ||
-        statfs(files.run, &system) != 0 ||
-        !path_format(files.own, "%s/files/%lld", files.run, (long long)files.start))
-        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "the run directory %.500s",
-                               run_directory);
-    /* A restore acts on what lies there, and copies keep the modes of the user's files. A failure
-     * shows when the first journal is written. */
-    if (path_join(root, files.run, "/files"))
-        (void)mkdir(root, 0700);
-    if (!getcwd(files.first_directory, sizeof files.first_directory) ||
-        gethostname(files.host, sizeof files.host - 1) != 0)
-        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "the working directory");
-    files.run_device = status.st_dev;
-    files.is_run_on_network = is_network_file_system(system.f_type);
-    files.pid = getpid();
-    files.task_begin_s = time(NULL);
-    files_find_unfollowed();
-    return sandbox_begin();
-}
 
 static int restore(const void *bytes, size_t size)
 {
@@ -97,10 +73,20 @@ static int begin(const char *run_directory, int rank, int ranks, int64_t start, 
     files.rank = rank;
     files.ranks = ranks;
     files.start = start;
-    int code = describe_task(run_directory);
+    int code = files_describe_task(run_directory);
     if (code == ONWARD_OK)
-        code = restore(record, size);
-    return code == ONWARD_OK ? share_progress() : code;
+        code = sandbox_begin();
+    if (code != ONWARD_OK)
+        return code;
+    job_load();
+    files.job.rank_ns = read_clock_ns(CLOCK_REALTIME);
+    if ((code = restore(record, size)) != ONWARD_OK)
+        return code;
+    files_find_memory_folders(); /* The restore may have made one. */
+    if (files.job.is_on && !record)
+        mirror_index_add_base();
+    step_logs_begin(record != NULL);
+    return share_progress();
 }
 
 int onward_files_begin(const char *run_directory, int rank, int ranks, int64_t start,
@@ -197,6 +183,16 @@ int onward_files_arrive(void)
     return code;
 }
 
+/* A start without a record has nothing to put back, which holds from its first note on. */
+static void update_mirror(void)
+{
+    if (files.rank == 0 && files.job.ended_ns >= 0)
+        job_mark_restored();
+    files.job.ended_ns = -1;
+    step_logs_note();
+    mirror_note(&newest_record);
+}
+
 static int note(int64_t step)
 {
     if (files_are_repeated() || step < files.step || step < 0)
@@ -208,6 +204,12 @@ static int note(int64_t step)
     entries_begin(&newest_record);
     follow_note(&newest_record);
     children_note(&newest_record);
+    if (files.job.is_on) {
+        struct entry_head head = entry_head(ENTRY_HOST, 0);
+        head.host = table_hash(files.host);
+        entry_encode(&newest_record, head, files.run, "");
+        update_mirror();
+    }
     if (files.rank == 0)
         kept_prune();
     return newest_record.has_failed
@@ -225,6 +227,15 @@ int onward_files_note(int64_t step, const void **record, size_t *size)
     *size = code == ONWARD_OK ? newest_record.size : 0;
     files_unlock();
     return code;
+}
+
+void onward_files_end(void)
+{
+    fflush(NULL);
+    files_lock();
+    if (files.job.is_on && files.phase == FILES_FOLLOWING && !*files.candidate)
+        update_mirror();
+    files_unlock();
 }
 
 int onward_files_detach(void)

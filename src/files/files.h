@@ -17,7 +17,8 @@
  * the incarnation, grows with each start.
  *
  * Unless this is the task's first start, the ranks wait for each other, for at most 10 minutes
- * without progress. Errors: ARGUMENT, ORDER, CORRUPT, IO, NO_SPACE, MEMORY, TIMEOUT. */
+ * without progress. Errors: ARGUMENT, ORDER, CORRUPT, IO, NO_SPACE, MEMORY, TIMEOUT; and INPUT
+ * if a job script has changed a file that the restored state was computed from. */
 ONWARD_FILES_API int onward_files_begin(const char *run_directory, int rank, int ranks,
                                         int64_t start, const void *record, size_t size);
 
@@ -55,6 +56,10 @@ ONWARD_FILES_API int onward_files_arrive(void);
  * put back exactly only if no rank writes between the first and the last rank's call.
  * Errors: ORDER, MEMORY. */
 ONWARD_FILES_API int onward_files_note(int64_t step, const void **record, size_t *size);
+
+/* The program has written its last file. In a batch job, this keeps the outputs since the last
+ * note for a later allocation. The caller has flushed its buffers. */
+ONWARD_FILES_API void onward_files_end(void);
 
 /* From now on no write of this rank reaches the real files, and the rank still sees its own writes.
  * Only onward_files_written may follow. The caller has flushed its buffers. Errors: ORDER. */

@@ -1,7 +1,7 @@
 # src/files: files follow the state. libonward-world contains the room. Python loads libonward-files
 # before the C library, into a program that has no sanitizer in it.
 noinst_LTLIBRARIES += libfiles.la
-libfiles_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes)
+libfiles_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(XXHASH_CFLAGS)
 libfiles_la_LIBADD = -ldl -lpthread
 libfiles_la_SOURCES = \
 	src/files/alias.c \
@@ -24,12 +24,26 @@ libfiles_la_SOURCES = \
 	src/files/first_inputs.h \
 	src/files/follow.c \
 	src/files/follow.h \
+	src/files/job.c \
+	src/files/job.h \
 	src/files/journal.c \
 	src/files/journal.h \
 	src/files/kept.c \
 	src/files/kept.h \
+	src/files/line.c \
+	src/files/line.h \
+	src/files/made_inputs.c \
+	src/files/made_inputs.h \
 	src/files/mappings.c \
 	src/files/mappings.h \
+	src/files/mirror.c \
+	src/files/mirror.h \
+	src/files/mirror_index.c \
+	src/files/mirror_index.h \
+	src/files/mirror_links.c \
+	src/files/mirror_links.h \
+	src/files/mirror_restore.c \
+	src/files/mirror_restore.h \
 	src/files/path.c \
 	src/files/path.h \
 	src/files/prepared.c \
@@ -42,6 +56,8 @@ libfiles_la_SOURCES = \
 	src/files/sandbox.h \
 	src/files/scratch.c \
 	src/files/scratch.h \
+	src/files/step_logs.c \
+	src/files/step_logs.h \
 	src/files/table.c \
 	src/files/table.h \
 	src/files/undo.c \
@@ -57,4 +73,5 @@ lib_LTLIBRARIES += libonward-files.la
 libonward_files_la_CPPFLAGS = $(libfiles_la_CPPFLAGS) $(old_libc_cppflags)
 libonward_files_la_CFLAGS = $(plain_cflags)
 libonward_files_la_LDFLAGS = -Wl,--as-needed $(old_libc_ldflags) -shared -version-info 0:0:0
-libonward_files_la_SOURCES = $(libfiles_la_SOURCES) src/files/wrap_exec.c src/base/error.c
+libonward_files_la_SOURCES = $(libfiles_la_SOURCES) src/files/wrap_exec.c src/base/error.c \
+	src/base/job_files.c src/base/stream_files.c

@@ -124,7 +124,7 @@ static void exclude(const char *path, bool may_be_read)
 void first_inputs_exclude(enum entry_kind kind, const char *path, const char *other)
 {
     bool is_setup = first_inputs_are_wanted();
-    if (!inputs.is_on || kind == ENTRY_ROLLED || (kind == ENTRY_CREATE && !is_setup))
+    if (!inputs.is_on || !entry_changes_file(kind) || (kind == ENTRY_CREATE && !is_setup))
         return;
     exclude(path, is_setup || kind != ENTRY_MOVE);
     if (kind == ENTRY_MOVE && !path_below(other, files.run))

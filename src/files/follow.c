@@ -17,6 +17,8 @@
 #include "files/children.h"
 #include "files/family.h"
 #include "files/kept.h"
+#include "files/mirror.h"
+#include "files/mirror_links.h"
 #include "files/table.h"
 #include "files/written.h"
 
@@ -236,7 +238,8 @@ static void preserve(struct row *row, int fd, struct range range)
     int in = is_readable ? fd : open(row->path, O_RDONLY | O_CLOEXEC);
     bool is_kept = in >= 0 && file->saved_bytes <= KEPT_MOST_COPIED &&
                    kept_name(blob, file->since_s) &&
-                   kept_copy(in, range.from, range.to - range.from, blob);
+                   ((is_whole && mirror_lend(row->path, blob)) ||
+                    kept_copy(in, range.from, range.to - range.from, blob));
     if (in >= 0 && !is_readable)
         close(in);
     if (!is_kept)
@@ -291,10 +294,11 @@ static bool renew(const char *path, const struct stat *status)
     char blob[PATH_MAX];
     struct stat moved;
     struct row *row = table_find(&active, path);
-    if (status->st_size <= RENAMED_BYTES || status->st_nlink != 1 || status->st_uid != geteuid() ||
-        status->st_dev != files.run_device || access(path, W_OK) != 0 || is_new(row, status) ||
-        is_open(row) || !kept_name(blob, kept_since(path, status)) ||
-        !journal_add(ENTRY_MOVE, path, blob, 0) || rename(path, blob) != 0)
+    if (status->st_size <= RENAMED_BYTES || status->st_nlink != 1 + mirror_links_count(status) ||
+        status->st_uid != geteuid() || status->st_dev != files.run_device ||
+        access(path, W_OK) != 0 || is_new(row, status) || is_open(row) ||
+        !kept_name(blob, kept_since(path, status)) || !journal_add(ENTRY_MOVE, path, blob, 0) ||
+        rename(path, blob) != 0)
         return false;
     /* Another rank may have been faster, and this is its new file. */
     if (lstat(blob, &moved) == 0 && moved.st_ino != status->st_ino && rename(blob, path) == 0) {
@@ -348,6 +352,8 @@ void follow_opened(int fd, const char *path, bool is_changed, bool is_created)
     struct file *file = row->value;
     bool appends = fcntl(fd, F_GETFL) & O_APPEND;
     written_add(path, status.st_size, is_created);
+    if (appends && !files_are_repeated() && !family_is_child())
+        mirror_add(path, OUTPUT_APPENDED);
     if (!appends && is_created)
         file->has_ranges = false;
     else if (!appends)
@@ -477,7 +483,8 @@ void follow_remove(const char *path, bool is_replaced, char *aside)
         return;
     if (rename(path, blob) == 0)
         path_join(aside, blob, "");
-    else if (errno == EXDEV && (status.st_size > KEPT_MOST_COPIED || !path_copy(path, blob)))
+    else if (errno == EXDEV && !mirror_lend(path, blob) &&
+             (status.st_size > KEPT_MOST_COPIED || !path_copy(path, blob)))
         files_warn(path, "is removed or replaced, and is too large to copy to the file system of "
                          "the run directory: a restart does not bring it back");
 }

@@ -14,6 +14,8 @@
 #include "base/grow.h"
 #include "files/family.h"
 #include "files/first_inputs.h"
+#include "files/job.h"
+#include "files/mirror.h"
 #include "files/table.h"
 
 enum { MARK_NS = 5000000, PASSED_MARK_NS = 50000000, HIGH_DESCRIPTOR = 200 };
@@ -59,6 +61,26 @@ void bytes_append(struct bytes *bytes, const void *data, size_t size)
     bytes->size += size;
 }
 
+bool bytes_read(struct bytes *bytes, const char *path)
+{
+    char piece[1 << 14];
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t count = -1;
+    bytes->size = 0;
+    while (fd >= 0 && (count = read(fd, piece, sizeof piece)) > 0)
+        bytes_append(bytes, piece, (size_t)count);
+    if (fd >= 0)
+        close(fd);
+    bytes_append(bytes, "", 1);
+    bytes->size = bytes->has_failed ? 0 : bytes->size - 1;
+    return count == 0 && !bytes->has_failed;
+}
+
+bool entry_changes_file(enum entry_kind kind)
+{
+    return (kind >= ENTRY_CREATE && kind <= ENTRY_RMDIR) || kind == ENTRY_APPEND;
+}
+
 void entry_encode(struct bytes *bytes, struct entry_head head, const char *path, const char *other)
 {
     head.path_bytes = (uint32_t)strlen(path) + 1;
@@ -101,6 +123,7 @@ static char *relocate(const struct relocation *moved, const char *text)
         return NULL;
     if (!path_rebase(path, moved->run, files.run))
         path_rebase(path, moved->from, moved->to);
+    job_rename(path);
     return strdup(path);
 }
 
@@ -120,7 +143,7 @@ int entries_parse(struct entries *entries, const void *bytes, size_t size, const
         if (!is_string(path, head.path_bytes, left) ||
             !is_string(path + head.path_bytes, head.other_bytes, left - head.path_bytes))
             break;
-        if ((head.kind == ENTRY_HOME) != (at == 0) || head.kind > ENTRY_PREPARED || *path != '/')
+        if ((head.kind == ENTRY_HOME) != (at == 0) || head.kind > ENTRY_KEPT || *path != '/')
             return error_set(&files.error, ONWARD_ERR_CORRUPT,
                              "%.500s: byte %zu: expected an entry about a file", source, at);
         if (at == 0)
@@ -144,17 +167,32 @@ int entries_parse(struct entries *entries, const void *bytes, size_t size, const
 
 int entries_read(struct entries *entries, const char *path)
 {
-    struct stat status;
-    FILE *file = fopen(path, "re");
-    char *bytes = file && fstat(fileno(file), &status) == 0 ? malloc(status.st_size + 1) : NULL;
-    size_t size = bytes ? fread(bytes, 1, (size_t)status.st_size, file) : 0;
-    int code = bytes && !ferror(file)
-                   ? entries_parse(entries, bytes, size, path)
+    struct bytes bytes = {0};
+    int code = bytes_read(&bytes, path)
+                   ? entries_parse(entries, bytes.data, bytes.size, path)
                    : error_set_errno(&files.error, ONWARD_ERR_IO, errno, "reading %.500s", path);
-    if (file)
-        fclose(file);
-    free(bytes);
+    free(bytes.data);
     return code;
+}
+
+/* ENTRY_ROLLED follows the work of all hosts, whatever their clocks say. */
+static int in_order(const void *left, const void *right)
+{
+    const struct entry_head *a = &((const struct entry *)left)->head,
+                            *b = &((const struct entry *)right)->head;
+    if (a->start != b->start)
+        return a->start < b->start ? -1 : 1;
+    if (a->step != b->step)
+        return a->step < b->step ? -1 : 1;
+    if ((a->kind == ENTRY_ROLLED) != (b->kind == ENTRY_ROLLED))
+        return a->kind == ENTRY_ROLLED ? 1 : -1;
+    return (a->time_ns > b->time_ns) - (a->time_ns < b->time_ns);
+}
+
+void entries_sort(struct entries *entries)
+{
+    if (entries->count > 0)
+        qsort(entries->at, entries->count, sizeof *entries->at, in_order);
 }
 
 void entries_free(struct entries *entries)
@@ -240,8 +278,10 @@ uint64_t entry_host(const char *path)
     char parent[PATH_MAX];
     struct stat status;
     struct statfs system;
-    bool is_private = path_join(parent, path, "") && path_go_up(parent) &&
-                      stat(parent, &status) == 0 && status.st_dev != files.run_device &&
+    bool is_found = false;
+    for (path_join(parent, path, ""); !is_found && path_go_up(parent);)
+        is_found = stat(parent, &status) == 0;
+    bool is_private = is_found && status.st_dev != files.run_device &&
                       statfs(parent, &system) == 0 && !is_network_file_system(system.f_type);
     return is_private ? table_hash(files.host) : 0;
 }
@@ -251,20 +291,14 @@ bool entry_is_reachable(const struct entry *entry)
     return entry->head.host == 0 || entry->head.host == table_hash(files.host);
 }
 
-static int64_t read_clock_ns(clockid_t clock)
-{
-    struct timespec now = {0};
-    clock_gettime(clock, &now);
-    return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
-}
-
 static bool add(struct journal *one, struct entry_head head, const char *path, const char *other)
 {
     int64_t now_ns = read_clock_ns(CLOCK_REALTIME);
     *newest.created = '\0';
     /* The order of one process's entries holds even if the clock is set back. */
     head.time_ns = newest.time_ns = now_ns > newest.time_ns ? now_ns : newest.time_ns + 1;
-    head.host = entry_host(path);
+    head.host = entry_host(head.kind == ENTRY_MOVE && path_below(path, files.run) ? other : path);
+    mirror_add_entry(head.kind, path, other, files.phase == FILES_FIRST_SETUP);
     first_inputs_exclude(head.kind, path, other);
     bool is_ready = is_open(one) || open_journal(one);
     entries_begin(&newest.bytes);
@@ -373,6 +407,11 @@ void journal_pass_mark(void)
         return;
     files.progress->mark_offset = journal.size_before;
     files.progress->mark_ns = read_clock_ns(CLOCK_MONOTONIC);
+}
+
+bool journal_is_own(ino_t inode)
+{
+    return inode == journal.inode || inode == amendable.inode;
 }
 
 void journal_close(void)

@@ -31,7 +31,12 @@ enum entry_kind {
     ENTRY_READ,   /* the first setup reads path, which is younger than the task */
     ENTRY_OUTPUT, /* path is still open for writing at the end of the first setup */
     /* In views: */
-    ENTRY_PREPARED /* see prepared.h */
+    ENTRY_PREPARED, /* see prepared.h */
+    /* In a batch job: */
+    ENTRY_INPUT,  /* in journals; see made_inputs.h */
+    ENTRY_HOST,   /* in records: `host` is the rank's */
+    ENTRY_LEADER, /* in views: rank `number` puts back the own disk of `rank` */
+    ENTRY_KEPT    /* see mirror_index.h */
 };
 
 struct entry_head {
@@ -63,6 +68,9 @@ struct bytes {
 };
 
 void bytes_append(struct bytes *bytes, const void *data, size_t size);
+/* Replaces the bytes by those of a file. A zero follows them. Returns false, with errno. */
+bool bytes_read(struct bytes *bytes, const char *path);
+bool entry_changes_file(enum entry_kind kind);
 struct entry_head entry_head(enum entry_kind kind, int64_t number);
 void entry_encode(struct bytes *bytes, struct entry_head head, const char *path, const char *other);
 /* Empties `bytes`, and begins a list. */
@@ -72,6 +80,9 @@ void entries_begin(struct bytes *bytes);
  * together with the working directory, the paths are moved too. A torn last entry is left out. */
 int entries_parse(struct entries *entries, const void *bytes, size_t size, const char *source);
 int entries_read(struct entries *entries, const char *path);
+/* Orders them by start and step. Between two notes only the clocks can order the entries of
+ * different processes. */
+void entries_sort(struct entries *entries);
 void entries_free(struct entries *entries);
 /* Makes the file RUN/files/START/NAME appear whole. Returns an enum onward_error. */
 int entries_publish(const char *name, const void *bytes, size_t size);
@@ -92,6 +103,7 @@ bool journal_may_have_mark(void);
 void journal_spare_mark(void);
 /* An executed program such as touch ends. Its mark counts as the rank's for a moment. */
 void journal_pass_mark(void);
+bool journal_is_own(ino_t inode);
 /* The next entry begins a new journal. For a forked child. */
 void journal_close(void);
 /* Returns the field `host` for an entry about this path. */

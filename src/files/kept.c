@@ -13,15 +13,19 @@
 #include <unistd.h>
 
 #include "base/grow.h"
+#include "base/job_files.h"
+#include "files/mirror_links.h"
 
 enum {
-    RECENT_NOTES = 8, /* No local copy that can be restored is older. */
-    CLOCK_SLACK_S = 5 /* between the file systems of the outputs and of the run directory */
+    RECENT_NOTES = 8,   /* No local copy that can be restored is older. */
+    PAUSE_FACTOR = 100, /* between two prunings, times the duration of one */
+    CLOCK_SLACK_S = 5   /* between the file systems of the outputs and of the run directory */
 };
 
 struct blob {
     char name[96];
     long long since_s, step, bytes;
+    unsigned long long inode;
 };
 
 struct checkpoint {
@@ -31,17 +35,17 @@ struct checkpoint {
 static struct {
     int64_t steps[RECENT_NOTES];
     size_t note_count, next_pruning;
+    int64_t due_ns;
     unsigned long serial;
 } kept;
 
 int64_t kept_since(const char *path, const struct stat *status)
 {
-    struct statx more;
+    struct timespec birth;
     if (status->st_mtime < files.task_begin_s)
         return KEPT_ORIGINAL;
-    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &more) == 0 &&
-        (more.stx_mask & STATX_BTIME))
-        return more.stx_btime.tv_sec;
+    if (file_read_birth(path, &birth))
+        return birth.tv_sec;
     /* Large files are mostly written at once, and are too large to keep on suspicion. */
     return status->st_size > KEPT_MOST_COPIED ? status->st_mtime : 0;
 }
@@ -113,20 +117,30 @@ static int newest_first(const void *a, const void *b)
     return (left < right) - (left > right);
 }
 
-/* The blobs take at most half of the room that the disk would have without them. */
+/* The mirror's link of a removed output would hold its room. */
+static void remove_blob(int directory, const struct blob *blob)
+{
+    char link[MIRROR_NAME_BYTES];
+    snprintf(link, sizeof link, JOB_FILES_LINKS "/%llu", blob->inode);
+    unlinkat(directory, blob->name, 0);
+    mirror_links_release(link);
+}
+
+/* The blobs take at most half of the room that the disk would have without them. Within
+ * ONWARD_FILES_MB, they get what the mirror leaves. */
 static void keep_within_room(int directory, struct blob *blobs, size_t count)
 {
-    const char *megabytes = getenv("ONWARD_FILES_MB");
+    int64_t limit = job_files_limit_bytes();
     struct statvfs system;
     double room = fstatvfs(directory, &system) == 0 ? (double)system.f_bavail * system.f_frsize : 0;
     for (size_t i = 0; i < count; i++)
         room += (double)blobs[i].bytes;
-    room = megabytes && *megabytes ? atof(megabytes) * 1e6 : room / 2;
+    room = limit >= 0 && count > 0 ? (double)job_files_room_bytes(files.run) : room / 2;
     if (count > 0)
         qsort(blobs, count, sizeof *blobs, newest_first);
     for (size_t i = 0; i < count; i++)
         if ((double)blobs[i].bytes > room)
-            unlinkat(directory, blobs[i].name, 0);
+            remove_blob(directory, &blobs[i]);
         else
             room -= (double)blobs[i].bytes;
 }
@@ -141,8 +155,9 @@ static size_t prune(DIR *directory, const struct checkpoint *list, size_t list_c
         if (sscanf(entry->d_name, "%lld_%lld_", &blob.since_s, &blob.step) != 2 ||
             snprintf(blob.name, sizeof blob.name, "%s", entry->d_name) >= (int)sizeof blob.name)
             continue;
+        blob.inode = entry->d_ino;
         if (!is_needed(&blob, list, list_count))
-            unlinkat(dirfd(directory), blob.name, 0);
+            remove_blob(dirfd(directory), &blob);
         if (fstatat(dirfd(directory), blob.name, &status, AT_SYMLINK_NOFOLLOW) != 0)
             continue;
         blob.bytes = status.st_size;
@@ -161,7 +176,11 @@ void kept_prune(void)
     struct checkpoint *list = NULL;
     size_t list_count = 0, left = 0;
     kept.steps[kept.note_count++ % RECENT_NOTES] = files.step;
-    if (kept.note_count < kept.next_pruning)
+    int64_t begin_ns = read_clock_ns(CLOCK_MONOTONIC);
+    /* Any rank may have removed a whole checkpoint since the last note, so a limit allows no pause.
+     */
+    if (kept.note_count < kept.next_pruning && begin_ns < kept.due_ns &&
+        job_files_limit_bytes() < 0)
         return;
     DIR *directory = path_join(path, files.run, "/files/kept") ? opendir(path) : NULL;
     if (directory && list_checkpoints(&list, &list_count))
@@ -169,6 +188,7 @@ void kept_prune(void)
     if (directory)
         closedir(directory);
     free(list);
-    /* On average a note looks at a few blobs, however many there are. */
+    /* On average a quick note looks at a few blobs, however many there are. */
+    kept.due_ns = begin_ns + PAUSE_FACTOR * (read_clock_ns(CLOCK_MONOTONIC) - begin_ns);
     kept.next_pruning = kept.note_count + 4 + left / 4;
 }

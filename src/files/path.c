@@ -1,6 +1,7 @@
 /* path.c - see path.h. */
 #include "files/path.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -10,7 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { COPY_BYTES = 1 << 20, TREE_DESCRIPTORS = 16 };
+enum { COPY_BYTES = 1 << 20, TREE_DESCRIPTORS = 16, MOST_DEPTH = 64, MOST_HELD = 32 };
+
+static int held[MOST_HELD], held_count; /* see path_open_unnoticed */
 
 bool path_format(char *path, const char *format, ...)
 {
@@ -189,17 +192,91 @@ bool path_move(const char *from, const char *to)
     return rename(from, to) == 0 || (errno == EXDEV && path_copy(from, to) && unlink(from) == 0);
 }
 
-bool is_network_file_system(long type)
+typedef bool visitor(void *context, const char *path, const struct stat *status, int depth);
+
+static void walk(char *path, int depth, visitor *visit, void *context)
 {
-    static const uint32_t local[] = {0xef53 /* ext4 */,
-                                     0x58465342 /* XFS */,
-                                     0x9123683e /* btrfs */,
-                                     0x01021994 /* tmpfs */,
-                                     0x794c7630 /* overlay */,
-                                     0x2fc12fc1 /* ZFS */,
-                                     0xf2f52010 /* F2FS */};
-    for (size_t i = 0; i < sizeof local / sizeof *local; i++)
-        if ((uint32_t)type == local[i])
-            return false;
-    return true;
+    struct stat status;
+    size_t length = strlen(path);
+    bool descends = lstat(path, &status) == 0 && visit(context, path, &status, depth) &&
+                    S_ISDIR(status.st_mode) && depth < MOST_DEPTH;
+    DIR *directory = descends ? opendir(path) : NULL;
+    for (const struct dirent *entry; directory && (entry = readdir(directory));)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+            (size_t)snprintf(path + length, PATH_MAX - length, "/%s", entry->d_name) <
+                PATH_MAX - length)
+            walk(path, depth + 1, visit, context);
+    if (directory)
+        closedir(directory);
+}
+
+void path_walk(const char *path, visitor *visit, void *context)
+{
+    char buffer[PATH_MAX];
+    if (path_join(buffer, path, ""))
+        walk(buffer, 0, visit, context);
+}
+
+void path_date_directory(const char *path)
+{
+    char directory[PATH_MAX];
+    struct stat status;
+    if (lstat(path, &status) == 0 &&
+        path_format(directory, "%.*s", (int)(path_name(path) - path), path))
+        utimensat(AT_FDCWD, directory, (struct timespec[]){{.tv_nsec = UTIME_OMIT}, status.st_mtim},
+                  0);
+}
+
+int path_open_unnoticed(const char *path)
+{
+    struct stat file, other;
+    for (int i = 0; i < held_count; i++)
+        if (stat(path, &file) == 0 && fstat(held[i], &other) == 0 && file.st_ino == other.st_ino &&
+            file.st_dev == other.st_dev) {
+            int fd = held[i];
+            held[i] = held[--held_count];
+            return fd;
+        }
+    return open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+}
+
+void path_close_unnoticed(int fd)
+{
+    int reason = errno;
+    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    if (held_count < MOST_HELD && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_pid == getpid())
+        held[held_count++] = fd;
+    else if (fd >= 0)
+        close(fd);
+    errno = reason;
+}
+
+bool path_mark_number(const char *path, int64_t number)
+{
+    char text[32];
+    snprintf(text, sizeof text, "%lld", (long long)number);
+    return symlink(text, path) == 0 || errno == EEXIST;
+}
+
+int64_t path_read_number(const char *path)
+{
+    char text[PATH_MAX];
+    return path_read_link(path, text) ? strtoll(text, NULL, 10) : -1;
+}
+
+int64_t time_ns(struct timespec time)
+{
+    return (int64_t)time.tv_sec * 1000000000 + time.tv_nsec;
+}
+
+int64_t read_clock_ns(clockid_t clock)
+{
+    struct timespec now = {0};
+    clock_gettime(clock, &now);
+    return time_ns(now);
+}
+
+bool have_same_stamp(const struct stat *one, const struct stat *other)
+{
+    return one->st_size == other->st_size && time_ns(one->st_mtim) == time_ns(other->st_mtim);
 }

@@ -8,6 +8,9 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/stat.h>
+#include <time.h>
+
+#include "base/file_facts.h"
 
 bool path_format(char *path, const char *format, ...) __attribute__((format(printf, 2, 3)));
 bool path_join(char *path, const char *head, const char *tail);
@@ -36,8 +39,27 @@ bool path_copy(const char *from, const char *to);
 /* Renames, or copies and removes between file systems. */
 bool path_move(const char *from, const char *to);
 
-/* Returns whether the file system keeps writes in this host's memory until they are synced, where
- * other hosts would miss them. */
-bool is_network_file_system(long type);
+/* Visits the path, and the entries of each directory for which `visit` returns true. */
+void path_walk(const char *path,
+               bool (*visit)(void *context, const char *path, const struct stat *status, int depth),
+               void *context);
+/* Trainers rotate their checkpoints by the times of the directories. One that has come back must
+ * not count as the newest, so it gets the time of a file in it. */
+void path_date_directory(const char *path);
+
+/* Opens a file of the program for reading. Closing a descriptor would release the program's locks
+ * on the file, so the second call then keeps it for the next time. That call accepts -1. */
+int path_open_unnoticed(const char *path);
+void path_close_unnoticed(int fd);
+
+/* A symbolic link stores a number atomically, and the first one stays. A missing one reads as -1.
+ */
+bool path_mark_number(const char *path, int64_t number);
+int64_t path_read_number(const char *path);
+
+int64_t time_ns(struct timespec time);
+int64_t read_clock_ns(clockid_t clock);
+/* Compares the sizes, and the times of the last changes. */
+bool have_same_stamp(const struct stat *one, const struct stat *other);
 
 #endif

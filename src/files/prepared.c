@@ -52,7 +52,7 @@ static bool add_created(struct prepared *prepared, const char *path)
 bool prepared_add(struct prepared *prepared, const struct entry *entry)
 {
     enum entry_kind kind = entry->head.kind;
-    if (kind == ENTRY_HOME || path_below(entry->path, files.run))
+    if (kind == ENTRY_HOME || kind == ENTRY_INPUT || path_below(entry->path, files.run))
         return true;
     if (kind == ENTRY_READ)
         return add_with_parents(&prepared->wanted, entry->path);

@@ -1,6 +1,7 @@
 /* process.c - see process.h. */
 #include "files/process.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <pthread.h>
@@ -8,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "files/family.h"
@@ -32,6 +34,7 @@ static struct {
 } warnings;
 
 static struct table unfollowed, temporary;
+static struct table in_memory; /* the folders in /dev/shm that are followed all the same */
 
 static const char *const cache_variables[] = {"XDG_CACHE_HOME",
                                               "HF_HOME",
@@ -71,6 +74,31 @@ void files_unlock(void)
     errno = errno_value;
 }
 
+int files_describe_task(const char *run_directory)
+{
+    struct stat status;
+    struct statfs system;
+    char root[PATH_MAX];
+    if (!realpath(run_directory, files.run) || stat(files.run, &status) != 0 ||
+        statfs(files.run, &system) != 0 ||
+        !path_format(files.own, "%s/files/%lld", files.run, (long long)files.start))
+        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "the run directory %.500s",
+                               run_directory);
+    /* A restore acts on what lies there, and copies keep the modes of the user's files. A failure
+     * shows when the first journal is written. */
+    if (path_join(root, files.run, "/files"))
+        (void)mkdir(root, 0700);
+    if (!getcwd(files.first_directory, sizeof files.first_directory) ||
+        gethostname(files.host, sizeof files.host - 1) != 0)
+        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "the working directory");
+    files.run_device = status.st_dev;
+    files.is_run_on_network = is_network_file_system(system.f_type);
+    files.pid = getpid();
+    files.task_begin_s = time(NULL);
+    files_find_unfollowed();
+    return ONWARD_OK;
+}
+
 bool files_are_repeated(void)
 {
     return files.phase >= FILES_REPEATED_SETUP;
@@ -103,6 +131,14 @@ const char *files_next_warning(void)
         family_drop(slot);
     }
     return warnings.taken < warnings.count ? warnings.texts[warnings.taken++] : NULL;
+}
+
+void files_forget_warnings(void)
+{
+    while (warnings.count > 0)
+        free(warnings.texts[--warnings.count]);
+    warnings.taken = 0;
+    table_clear(&warnings.paths);
 }
 
 static bool matches(const char *name, const char *const *patterns, size_t count)
@@ -154,9 +190,15 @@ static bool is_temporary_of_library(const char *path)
     return matches(name, names, COUNT(names));
 }
 
+static const struct row *find_unfollowed(const char *path)
+{
+    const struct row *row = table_find_above(&unfollowed, path);
+    return row && !strcmp(row->path, "/dev") && table_find_above(&in_memory, path) ? NULL : row;
+}
+
 bool files_may_follow(const char *path)
 {
-    const struct row *row = *path == '/' ? table_find_above(&unfollowed, path) : NULL;
+    const struct row *row = *path == '/' ? find_unfollowed(path) : NULL;
     bool is_installed = strstr(path, "/site-packages/") || strstr(path, "/dist-packages/");
     return strstr(path, "/..") || path_below(path, files.scratch) ||
            (row ? row->value != NULL
@@ -165,7 +207,7 @@ bool files_may_follow(const char *path)
 
 bool files_follow(const char *path)
 {
-    return !table_find_above(&unfollowed, path) && !files_has_foreign_name(path) &&
+    return !find_unfollowed(path) && !files_has_foreign_name(path) &&
            !is_temporary_of_library(path);
 }
 
@@ -178,6 +220,24 @@ static void add_place(struct table *table, const char *head, const char *tail)
     if (path_resolve(given, path) && strcmp(path, "/") != 0 &&
         (table == &temporary || !path_below(files.first_directory, path)))
         table_add(table, path);
+}
+
+/* A job script may use /dev/shm as the node's disk. Libraries make their folders there later. */
+void files_find_memory_folders(void)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    DIR *folder = files.job.is_on ? opendir("/dev/shm") : NULL;
+    if (!folder)
+        return;
+    add_place(&temporary, "/dev/shm", "");
+    for (const struct dirent *entry; (entry = readdir(folder));)
+        if (entry->d_type == DT_DIR && *entry->d_name != '.' &&
+            strncmp(entry->d_name, "onward", strlen("onward")) != 0 &&
+            path_join(path, "/dev/shm/", entry->d_name) && lstat(path, &status) == 0 &&
+            status.st_uid == geteuid())
+            table_add(&in_memory, path);
+    closedir(folder);
 }
 
 void files_find_unfollowed(void)

@@ -20,6 +20,15 @@ enum files_phase {
 /* The steps of a start before its first note. */
 enum { STEP_ROLLBACK = -2, STEP_SETUP = -1 };
 
+/* see job.h. The times are by the clock of the hosts. */
+struct files_job {
+    bool is_on, takes_new_inputs;
+    int64_t begin_ns, line_ns, step_ns, rank_ns; /* when the allocation and each of these began */
+    int64_t ended_ns; /* when the line has left its outputs; -1 once they are back */
+    int64_t left_ns;  /* when that allocation has ended */
+    int64_t skew_ns;  /* by which the file server's clock is ahead */
+};
+
 struct files_process {
     struct progress *progress; /* see family.h; NULL before onward_files_begin */
     enum files_phase phase;    /* as far as this process has caught up */
@@ -41,6 +50,7 @@ struct files_process {
     bool is_executed;   /* this is a program that a script has executed */
     unsigned options;   /* enum onward_files_option */
     ino_t inherited[2]; /* the rank's standard output and error */
+    struct files_job job;
     struct error error;
 };
 
@@ -54,11 +64,15 @@ extern _Thread_local int files_suspended __attribute__((tls_model("initial-exec"
 void files_lock(void);
 void files_unlock(void);
 
+/* Sets the paths and facts of the task and this host. Returns an enum onward_error. */
+int files_describe_task(const char *run_directory);
+
 bool files_are_repeated(void);
 
 /* Queues "PATH: TEXT" for onward_files_warning, once for each path. */
 void files_warn(const char *path, const char *format, ...) __attribute__((format(printf, 2, 3)));
 const char *files_next_warning(void);
+void files_forget_warnings(void);
 
 /* Returns whether a canonical path is followed. */
 bool files_follow(const char *path);
@@ -67,6 +81,7 @@ bool files_may_follow(const char *path);
 /* Returns whether only the path's name keeps it from being followed. */
 bool files_has_foreign_name(const char *path);
 void files_find_unfollowed(void);
+void files_find_memory_folders(void);
 bool files_is_cache_variable(const char *name);
 /* A path and all below it are not followed from now on, or are so again. */
 void files_leave_alone(const char *path, bool is_left);

@@ -11,6 +11,10 @@
 
 #include "files/appends.h"
 #include "files/files.h"
+#include "files/job.h"
+#include "files/made_inputs.h"
+#include "files/mirror.h"
+#include "files/mirror_restore.h"
 #include "files/prepared.h"
 #include "files/undo.h"
 
@@ -27,6 +31,7 @@ struct rollback {
     struct moment note;
     struct entries history, records;
     struct table opaque, lost, ranges;
+    int *leaders; /* for each rank; NULL unless the note was made in a batch job */
 };
 
 static bool is_before(struct moment a, struct moment b)
@@ -39,15 +44,29 @@ static struct moment moment_of(const struct entry *entry)
     return (struct moment){entry->head.start, entry->head.step};
 }
 
-/* Between two notes only the clocks can order the entries of different processes. */
-static int in_order(const void *left, const void *right)
+static bool leads_rank(const void *context, int rank)
 {
-    const struct entry *a = left, *b = right;
-    if (is_before(moment_of(a), moment_of(b)))
-        return -1;
-    if (is_before(moment_of(b), moment_of(a)))
-        return 1;
-    return (a->head.time_ns > b->head.time_ns) - (a->head.time_ns < b->head.time_ns);
+    const struct rollback *rollback = context;
+    return rollback->leaders && rank >= 0 && rank < files.ranks &&
+           rollback->leaders[rank] == files.rank;
+}
+
+static bool needs_rank(const void *rollback, int rank)
+{
+    return files.rank <= 0 || rank == 0 || leads_rank(rollback, rank);
+}
+
+/* Returns whether the mirror brings the entry's file along to its rank's new host. */
+static bool moves_with_rank(const struct rollback *rollback, const struct entry *entry)
+{
+    return rollback->leaders && entry->head.host && !files_is_scripts_temporary(entry->path);
+}
+
+/* Returns whether this rank puts the entry's file back. */
+static bool is_own(const void *rollback, const struct entry *entry)
+{
+    return moves_with_rank(rollback, entry) ? leads_rank(rollback, entry->head.rank)
+                                            : files.rank == 0 && entry_is_reachable(entry);
 }
 
 /* A candidate has written its entries before it knew its rank. */
@@ -60,7 +79,7 @@ static int read_journal(struct entries *history, const char *path, int rank)
     return code;
 }
 
-static int read_start(const char *start, struct entries *history)
+static int read_start(const char *start, struct rollback *rollback)
 {
     char path[PATH_MAX];
     DIR *directory = opendir(start);
@@ -70,17 +89,18 @@ static int read_start(const char *start, struct entries *history)
     for (struct dirent *entry; code == ONWARD_OK && (entry = readdir(directory));) {
         if (!path_format(path, "%s/%s", start, entry->d_name))
             continue;
-        if (!strncmp(entry->d_name, "journal.", strlen("journal.")))
-            code = read_journal(history, path, atoi(entry->d_name + strlen("journal.")));
-        else if (strcmp(entry->d_name, "cut") != 0 && *entry->d_name != '.')
+        int rank;
+        if (sscanf(entry->d_name, "journal.%d.", &rank) == 1)
+            code = needs_rank(rollback, rank) ? read_journal(&rollback->history, path, rank) : code;
+        else if (files.rank == 0 && strcmp(entry->d_name, "cut") != 0 && *entry->d_name != '.')
             path_remove_tree(path); /* Only that start had a use for it. */
     }
     closedir(directory);
     return code;
 }
 
-/* Counts the earlier starts, and reads their journals unless `history` is NULL. */
-static int read_starts(struct entries *history, int *count)
+/* Counts the earlier starts, and reads their journals unless `rollback` is NULL. */
+static int read_starts(struct rollback *rollback, int *count)
 {
     char all[PATH_MAX], path[PATH_MAX];
     DIR *directory = path_join(all, files.run, "/files") ? opendir(all) : NULL;
@@ -90,14 +110,24 @@ static int read_starts(struct entries *history, int *count)
     *count = 0;
     for (struct dirent *entry; directory && code == ONWARD_OK && (entry = readdir(directory));) {
         char *end;
-        if (strtoll(entry->d_name, &end, 10) >= files.start || *end)
+        if ((strtoll(entry->d_name, &end, 10) >= files.start && files.rank >= 0) || *end)
             continue;
         ++*count;
-        if (history && path_format(path, "%s/%s", all, entry->d_name))
-            code = read_start(path, history);
+        if (rollback && path_format(path, "%s/%s", all, entry->d_name))
+            code = read_start(path, rollback);
     }
     if (directory)
         closedir(directory);
+    if (rollback)
+        entries_sort(&rollback->history);
+    return code;
+}
+
+int rollback_read_history(struct entries *history)
+{
+    struct rollback rollback = {.leaders = NULL};
+    int code = read_starts(&rollback, &(int){0});
+    *history = rollback.history;
     return code;
 }
 
@@ -157,9 +187,10 @@ static size_t previous(const struct entries *history, size_t end, struct moment 
 }
 
 /* Python names the script's temporary files itself, and only those that a rank misses. */
-static void name_unreachable(const struct entry *entry)
+static void name_unreachable(const struct rollback *rollback, const struct entry *entry)
 {
-    if (!files_is_scripts_temporary(entry->path) && entry->head.kind != ENTRY_READ)
+    if (!rollback->leaders && !files_is_scripts_temporary(entry->path) &&
+        entry_changes_file(entry->head.kind))
         files_warn(entry->path, "is not put back: it lies on another host's own disk");
 }
 
@@ -187,8 +218,8 @@ static int undo_history(struct rollback *rollback)
     const struct entries *history = &rollback->history;
     for (size_t end = history->count; (end = previous(history, end, rollback->note)) > 0; end--) {
         const struct entry *entry = &history->at[end - 1];
-        if (!entry_is_reachable(entry))
-            name_unreachable(entry);
+        if (!is_own(rollback, entry))
+            name_unreachable(rollback, entry);
         else if (!table_find(&rollback->opaque, entry->path) && !undo(rollback, entry))
             return error_set_errno(&files.error, ONWARD_ERR_IO, errno,
                                    "putting back %.300s, with its bytes in %.300s", entry->path,
@@ -226,11 +257,12 @@ static int cut_to_records(struct rollback *rollback)
     for (size_t i = 0; i < records->count; i++) {
         const struct entry *entry = &records->at[i];
         if (entry->head.kind != ENTRY_LENGTH || !strcmp(entry->path, done) ||
-            table_find(&rollback->opaque, entry->path))
+            table_find(&rollback->opaque, entry->path) ||
+            (moves_with_rank(rollback, entry) && !is_own(rollback, entry)))
             continue;
         done = entry->path;
-        if (!entry_is_reachable(entry))
-            name_unreachable(entry);
+        if (!is_own(rollback, entry))
+            name_unreachable(rollback, entry);
         else if (!has_only_ranges(entry, records->at + records->count) &&
                  !undo_growth(entry->path, entry->head.number, &rollback->lost))
             return error_set_errno(&files.error, ONWARD_ERR_IO, errno,
@@ -250,8 +282,8 @@ static bool add_to_view(const struct entry *entry, const struct prepared *prepar
 {
     struct entry_head head = entry->head;
     bool is_first = !table_find(seen, entry->path);
-    if (!entry_is_reachable(entry) || head.kind == ENTRY_LENGTH || head.kind == ENTRY_HOME ||
-        head.kind > ENTRY_OPAQUE || path_below(entry->path, files.run))
+    if (head.kind == ENTRY_LENGTH || head.kind == ENTRY_HOME || head.kind > ENTRY_OPAQUE ||
+        path_below(entry->path, files.run))
         return true;
     if (head.kind == ENTRY_CREATE && is_first &&
         (files.is_script ? !prepared_is_gone(prepared, entry->path) : !is_database_at(entry->path)))
@@ -269,7 +301,7 @@ static bool add_to_view(const struct entry *entry, const struct prepared *prepar
     return table_add(seen, entry->path) != NULL;
 }
 
-static int publish_view(const struct rollback *rollback)
+static int publish_view(const struct rollback *rollback, const char *name)
 {
     const struct entries *history = &rollback->history;
     struct table seen = {0};
@@ -288,12 +320,13 @@ static int publish_view(const struct rollback *rollback)
     for (size_t i = count; files.is_script && has_memory && i > 0; i--)
         has_memory = prepared_add(&prepared, &history->at[live[i - 1]]);
     while (has_memory && count > 0)
-        has_memory = add_to_view(&history->at[live[--count]], &prepared, &seen, &view);
+        if (is_own(rollback, &history->at[live[--count]]))
+            has_memory = add_to_view(&history->at[live[count]], &prepared, &seen, &view);
     if (!(files.options & ONWARD_FILES_HIDE_PREPARED))
         prepared_list(&prepared, &view);
     prepared_free(&prepared);
     int code = has_memory && !view.has_failed
-                   ? entries_publish("view", view.data, view.size)
+                   ? entries_publish(name, view.data, view.size)
                    : error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's files");
     table_clear(&seen);
     free(view.data);
@@ -307,7 +340,8 @@ static int gather_records(struct rollback *rollback)
     int code = ONWARD_OK;
     for (int rank = 0; code == ONWARD_OK && rank < files.ranks; rank++) {
         snprintf(name, sizeof name, "records/%d", rank);
-        code = await(name, &rollback->records, "each rank to begin");
+        if (needs_rank(rollback, rank))
+            code = await(name, &rollback->records, "each rank to begin");
     }
     for (size_t i = 0; code == ONWARD_OK && i < rollback->records.count; i++) {
         const struct entry *entry = &rollback->records.at[i];
@@ -319,14 +353,102 @@ static int gather_records(struct rollback *rollback)
     return code;
 }
 
-static int roll_back(struct rollback *rollback)
+/* ---- in a batch job ---- */
+
+static int make_leaders(struct rollback *rollback)
 {
-    char start[32];
-    int count, code = gather_records(rollback);
+    return rollback->leaders || (rollback->leaders = calloc((size_t)files.ranks, sizeof(int)))
+               ? ONWARD_OK
+               : error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's hosts");
+}
+
+/* The records come in the order of their ranks. */
+static int find_leaders(struct rollback *rollback)
+{
+    char name[32];
+    struct table hosts = {0};
+    int code = ONWARD_OK;
+    for (size_t i = 0; files.job.is_on && code == ONWARD_OK && i < rollback->records.count; i++) {
+        const struct entry_head *head = &rollback->records.at[i].head;
+        if (head->kind != ENTRY_HOST || head->rank < 0 || head->rank >= files.ranks ||
+            (code = make_leaders(rollback)) != ONWARD_OK)
+            continue;
+        snprintf(name, sizeof name, "/%llx", (unsigned long long)head->host);
+        bool is_first = !table_find(&hosts, name);
+        int *leader = table_make(&hosts, name, sizeof *leader);
+        if (leader && is_first)
+            *leader = head->rank;
+        rollback->leaders[head->rank] = leader ? *leader : head->rank;
+    }
+    table_clear(&hosts);
+    return code;
+}
+
+/* Rank 0 calls the leaders only if another host has used its own disk. */
+static int call_leaders(const struct rollback *rollback, bool *are_called)
+{
+    struct bytes list = {0};
+    for (size_t i = 0; i < rollback->history.count; i++)
+        *are_called |= moves_with_rank(rollback, &rollback->history.at[i]) &&
+                       !is_own(rollback, &rollback->history.at[i]);
+    for (int rank = 1; rollback->leaders && !*are_called && rank < files.ranks; rank++)
+        *are_called = rollback->leaders[rank] == rank && job_node_of(rank) > 0; /* by its log */
+    if (!*are_called)
+        return ONWARD_OK;
+    entries_begin(&list);
+    for (struct entry_head head = entry_head(ENTRY_LEADER, 0); head.rank < files.ranks;
+         head.rank++) {
+        head.number = rollback->leaders[head.rank];
+        entry_encode(&list, head, "/", "");
+    }
+    int code = list.has_failed
+                   ? error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's hosts")
+                   : entries_publish("view", list.data, list.size);
+    free(list.data);
+    return code;
+}
+
+static int await_view(int leader, struct entries *view)
+{
+    char name[32];
+    snprintf(name, sizeof name, "view.%d", leader);
+    return await(name, view, "that rank to put the files back");
+}
+
+static bool is_own_output(const void *rollback, const struct entry *entry, int64_t newest_start)
+{
+    (void)newest_start;
+    return entry->head.rank != LAUNCHER_RANK && is_own(rollback, entry);
+}
+
+static int undo_job_script(const struct rollback *rollback)
+{
+    struct mirror_index index;
+    int code =
+        mirror_index_load(&index, (struct index_choice){needs_rank, is_own_output, rollback});
     if (code == ONWARD_OK)
-        code = read_starts(&rollback->history, &count);
-    if (code == ONWARD_OK && rollback->history.count > 0)
-        qsort(rollback->history.at, rollback->history.count, sizeof(struct entry), in_order);
+        code = mirror_restore(&index.outputs);
+    table_clear(&index.outputs);
+    /* The task has begun outside of a job, or under a release without the mirror. */
+    for (size_t i = 0; !rollback->leaders && i < rollback->history.count; i++) {
+        const struct entry *entry = &rollback->history.at[i];
+        if (!entry_changes_file(entry->head.kind) || !is_own(rollback, entry))
+            continue;
+        mirror_add(entry->path, MIRROR_CREATED | (entry->head.step < 0 ? MIRROR_SETUP : 0));
+        if (entry->head.kind == ENTRY_MOVE)
+            mirror_add(entry->other, MIRROR_CREATED | MIRROR_TREE);
+    }
+    if (code == ONWARD_OK)
+        code = made_inputs_check(&rollback->history, is_own, rollback);
+    return code == ONWARD_ERR_INPUT ? made_inputs_refuse() : code;
+}
+
+/* ---- the work of a leader ---- */
+
+static int put_back(struct rollback *rollback)
+{
+    bool has_mirror = files.job.is_on && rollback->records.count > 0;
+    int code = has_mirror ? undo_job_script(rollback) : ONWARD_OK;
     for (size_t i = 0; rollback->records.count == 0 && i < rollback->history.count; i++)
         if (rollback->history.at[i].head.kind == ENTRY_BASE)
             rollback->note = (struct moment){rollback->history.at[i].head.start, STEP_SETUP};
@@ -334,14 +456,60 @@ static int roll_back(struct rollback *rollback)
         code = undo_history(rollback);
     if (code == ONWARD_OK)
         code = cut_to_records(rollback);
-    snprintf(start, sizeof start, "%lld", (long long)rollback->note.start);
-    if (code == ONWARD_OK && !journal_add(ENTRY_ROLLED, files.run, start, rollback->note.step))
-        code = error_set_errno(&files.error, ONWARD_ERR_IO, errno, "writing to %.500s", files.own);
+    if (code == ONWARD_OK && has_mirror)
+        mirror_update();
     for (struct row *row = NULL; (row = table_next(&rollback->lost, row));)
         if (!path_below(row->path, files.run))
             files_warn(row->path, "cannot be put back as it was at the copy: %s",
                        (const char *)row->value);
-    return code == ONWARD_OK ? publish_view(rollback) : code;
+    return code;
+}
+
+static int lead_all(struct rollback *rollback)
+{
+    char start[32];
+    bool are_called = false;
+    int code = gather_records(rollback);
+    if (code == ONWARD_OK)
+        code = find_leaders(rollback);
+    if (code == ONWARD_OK)
+        code = read_starts(rollback, &(int){0});
+    if (code == ONWARD_OK)
+        code = call_leaders(rollback, &are_called);
+    if (code == ONWARD_OK)
+        code = put_back(rollback);
+    for (int rank = 1; are_called && code == ONWARD_OK && rank < files.ranks; rank++) {
+        struct entries view = {0};
+        code = rollback->leaders[rank] == rank ? await_view(rank, &view) : code;
+        entries_free(&view);
+    }
+    snprintf(start, sizeof start, "%lld", (long long)rollback->note.start);
+    if (code == ONWARD_OK && !journal_add(ENTRY_ROLLED, files.run, start, rollback->note.step))
+        code = error_set_errno(&files.error, ONWARD_ERR_IO, errno, "writing to %.500s", files.own);
+    if (code == ONWARD_OK && files.job.is_on) {
+        job_mark_restored();
+        made_inputs_accept();
+    }
+    return code == ONWARD_OK ? publish_view(rollback, are_called ? "view.0" : "view") : code;
+}
+
+/* `view` has the leaders, and gets the views of the shared disks and of this host's own. */
+static int follow_call(struct rollback *rollback, struct entries *view)
+{
+    char name[32];
+    int code = make_leaders(rollback);
+    for (size_t i = 1; code == ONWARD_OK && i < view->count && i <= (size_t)files.ranks; i++)
+        rollback->leaders[i - 1] = (int)view->at[i].head.number;
+    entries_free(view);
+    int leader = code == ONWARD_OK ? rollback->leaders[files.rank] : 0;
+    snprintf(name, sizeof name, "view.%d", leader);
+    if (leader > 0 && leader == files.rank && (code = gather_records(rollback)) == ONWARD_OK &&
+        (code = read_starts(rollback, &(int){0})) == ONWARD_OK &&
+        (code = put_back(rollback)) == ONWARD_OK)
+        code = publish_view(rollback, name);
+    if (code == ONWARD_OK)
+        code = await_view(0, view);
+    return code == ONWARD_OK && leader > 0 ? await_view(leader, view) : code;
 }
 
 int rollback_run(const void *record, size_t size, struct entries *view)
@@ -359,11 +527,16 @@ int rollback_run(const void *record, size_t size, struct entries *view)
     snprintf(name, sizeof name, "records/%d", files.rank);
     code = entries_publish(name, record, record ? size : 0);
     if (code == ONWARD_OK && files.rank == 0)
-        code = roll_back(&rollback);
+        code = lead_all(&rollback);
+    if (code == ONWARD_OK)
+        code = await("view", view, "rank 0 to put the files back");
+    if (code == ONWARD_OK && view->count > 1 && view->at[1].head.kind == ENTRY_LEADER)
+        code = follow_call(&rollback, view);
     entries_free(&rollback.history);
     entries_free(&rollback.records);
     table_clear(&rollback.opaque);
     table_clear(&rollback.lost);
     table_clear(&rollback.ranges);
-    return code == ONWARD_OK ? await("view", view, "rank 0 to put the files back") : code;
+    free(rollback.leaders);
+    return code;
 }

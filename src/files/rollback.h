@@ -5,6 +5,9 @@
  * wait. The view has an ENTRY_CREATE for each path that the task has created, an ENTRY_MOVE for
  * each original whose bytes now lie elsewhere, and a script's ENTRY_PREPARED.
  *
+ * In a batch job, the files on a node's own disk move with their ranks (mirror.h). The lowest rank
+ * of each host, its *leader*, then does this work for that disk, and publishes a view of it.
+ *
  * A rollback writes its own changes to a journal. A later start can therefore undo a rollback that
  * was interrupted, or one that went back further than the later start's note. */
 #ifndef FILES_ROLLBACK_H
@@ -14,5 +17,7 @@
 
 /* `record` is NULL for the task's beginning. Returns an enum onward_error. */
 int rollback_run(const void *record, size_t size, struct entries *view);
+/* Gives the launcher the entries of all starts, in their order. */
+int rollback_read_history(struct entries *history);
 
 #endif

@@ -94,6 +94,15 @@ struct row *table_add(struct table *table, const char *path)
     return NULL;
 }
 
+void *table_make(struct table *table, const char *path, size_t value_bytes)
+{
+    struct row *row = table_add(table, path);
+    if (row && (row->value || (row->value = calloc(1, value_bytes))))
+        return row->value;
+    table_remove(table, row);
+    return NULL;
+}
+
 bool table_add_text(struct table *table, const char *path, const char *text)
 {
     char *copy = strdup(text);

@@ -24,6 +24,8 @@ struct row *table_find(const struct table *table, const char *path);
 struct row *table_find_above(const struct table *table, const char *path);
 /* Returns the path's row, which is made if there is none. Returns NULL if out of memory. */
 struct row *table_add(struct table *table, const char *path);
+/* Returns the path's value, which begins as so many zeros. Returns NULL if out of memory. */
+void *table_make(struct table *table, const char *path, size_t value_bytes);
 /* As table_add, and a copy of `text` becomes the value. */
 bool table_add_text(struct table *table, const char *path, const char *text);
 /* `row` may be NULL. */

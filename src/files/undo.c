@@ -153,18 +153,6 @@ static bool undo_rmdir(const struct entry *entry, struct table *lost)
             give_up(entry->path, strerror(errno), lost));
 }
 
-/* Trainers rotate their checkpoints by the times of the directories. One that has come back must
- * not count as the newest, so it gets the time of a file in it. */
-static void date_directory(const char *path)
-{
-    char directory[PATH_MAX];
-    struct stat status;
-    if (lstat(path, &status) == 0 &&
-        path_format(directory, "%.*s", (int)(path_name(path) - path), path))
-        utimensat(AT_FDCWD, directory, (struct timespec[]){{.tv_nsec = UTIME_OMIT}, status.st_mtim},
-                  0);
-}
-
 static bool undo_move(const struct entry *entry, struct table *lost)
 {
     if (path_exists(entry->path))
@@ -174,7 +162,7 @@ static bool undo_move(const struct entry *entry, struct table *lost)
     if (!path_exists(entry->other))
         return give_up(entry->path, not_kept, lost);
     bool is_done = move(entry->other, entry->path, entry->path, lost);
-    date_directory(entry->path);
+    path_date_directory(entry->path);
     return is_done;
 }
 

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/job_files.h"
 #include "files/call.h"
 #include "files/children.h"
 #include "files/family.h"
@@ -257,7 +258,7 @@ static const char *take_own_variables(void)
     return address;
 }
 
-__attribute__((constructor)) static void begin_program(void)
+__attribute__((constructor)) static void begin_program(int argc, char **argv)
 {
     Dl_info info;
     int reason = errno;
@@ -271,6 +272,8 @@ __attribute__((constructor)) static void begin_program(void)
         address && *address && children_begin_program(address + 1) && call_follow_forks();
     if (!is_followed)
         files.progress = NULL;
+    else if (files.job.is_on)
+        job_files_allow_compression(files.run, argc, argv);
     files_unlock();
     if (address && *address == 's' && !is_followed) {
         fprintf(stderr,

@@ -19,10 +19,10 @@ static struct table changes;
 
 void written_add(const char *path, int64_t offset, bool is_sure)
 {
-    struct row *row = changes.count < MOST_FILES ? table_add(&changes, path) : NULL;
-    if (!row || (!row->value && !(row->value = calloc(1, sizeof(struct change)))))
+    struct change *change =
+        changes.count < MOST_FILES ? table_make(&changes, path, sizeof *change) : NULL;
+    if (!change)
         return;
-    struct change *change = row->value;
     /* The offset is stored plus one, so that a new row has none. */
     change->offset = change->offset > 0 && change->offset <= offset ? change->offset : offset + 1;
     change->is_sure |= is_sure;

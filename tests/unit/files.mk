@@ -1,6 +1,6 @@
 unit_tests += \
 	tests/unit/files/test_first_inputs \
-	tests/unit/files/test_rollback \
+	tests/unit/files/test_mirror tests/unit/files/test_rollback \
 	tests/unit/files/test_setup
 files_test_cppflags = $(libfiles_la_CPPFLAGS) $(unit_cflags)
 files_test_ldadd = libfiles.la libbase.la $(CHECK_LIBS)
@@ -13,3 +13,6 @@ tests_unit_files_test_setup_LDADD = $(files_test_ldadd)
 tests_unit_files_test_first_inputs_SOURCES = tests/unit/files/test_first_inputs.c tests/unit/files/starts.h
 tests_unit_files_test_first_inputs_CPPFLAGS = $(files_test_cppflags)
 tests_unit_files_test_first_inputs_LDADD = $(files_test_ldadd)
+tests_unit_files_test_mirror_SOURCES = tests/unit/files/test_mirror.c tests/unit/files/starts.h
+tests_unit_files_test_mirror_CPPFLAGS = $(files_test_cppflags)
+tests_unit_files_test_mirror_LDADD = $(files_test_ldadd)

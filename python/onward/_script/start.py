@@ -20,6 +20,7 @@ from .trackers import Trackers
 from .yields import Yields
 
 _LEAST_TORCH = (2, 1)
+_REFUSED = 2  # the exit status for a wrong input
 
 
 def _hide_from_compiler(eval_frame: Any) -> None:
@@ -68,11 +69,17 @@ class Start:
         number = facts["start"]
         lesson = os.path.join(run, "script", f"relearned.{facts.get('previous', number - 1)}")
         self._hides_prepared = notes.read(self._prepared_note())
-        files.begin(run, self.rank, self.ranks, number, record, seed=self.chance.record["seed"],
-                    name=self.name, candidate=facts.get("candidate", ""),
-                    goes_back=os.path.exists(lesson) and self.member.is_connected,
-                    is_careful=self.member.facts["is_careful"] or os.path.exists(self.own_file("failed"))
-                    or bool(self._hides_prepared))
+        try:
+            files.begin(run, self.rank, self.ranks, number, record, seed=self.chance.record["seed"],
+                        name=self.name, candidate=facts.get("candidate", ""),
+                        goes_back=os.path.exists(lesson) and self.member.is_connected,
+                        is_careful=facts["is_careful"] or os.path.exists(self.own_file("failed"))
+                        or bool(self._hides_prepared))
+        except files.libfiles.ChangedInput as error:
+            self.output.write(str(error))
+            self.member.say(member.FAILS, "the job script has changed an input", member.ON_PURPOSE, _REFUSED)
+            self.member.end(_REFUSED)
+            sys.exit(_REFUSED)
         if self.manifest:
             self.signals.begin()
             self.output.mute()
@@ -222,6 +229,10 @@ class Start:
             )
         elif self.training:
             self.training.end(is_well)
+            if is_well:
+                files.end()
+                for text in files.warnings():
+                    self.warn(text)
         self.signals.end()
         place.switch(False)
         self.member.end(exit_status)

@@ -180,6 +180,12 @@ def note(step: int) -> bytes:
     return fetch(library.onward_files_note, ctypes.c_int64(step)) + _OWN_PART + json.dumps(own).encode()
 
 
+def end() -> None:
+    with contextlib.suppress(OSError):  # A full disk is the script's to find.
+        flush()
+    library.onward_files_end()
+
+
 def detach() -> None:
     """From now on no write of this rank reaches the user's files. The rank still sees its own writes."""
     flush()

@@ -7,13 +7,18 @@ from typing import Any, Iterator, List
 
 library: Any = ctypes.CDLL(None)  # The member has preloaded it.
 _SCRATCH = re.compile(r".*/files/\d+/(scratch|witness)(?=/)")
+_INPUT_ERROR = -7  # ONWARD_ERR_INPUT
 _warned: List[str] = []
+
+
+class ChangedInput(OSError):
+    """The job script has changed a file that the saved state was computed from."""
 
 
 def check(code: int) -> None:
     if code != 0:
         library.onward_files_text.restype = ctypes.c_char_p
-        raise OSError(os.fsdecode(library.onward_files_text()))
+        raise (ChangedInput if code == _INPUT_ERROR else OSError)(os.fsdecode(library.onward_files_text()))
 
 
 def fetch(function: Any, *arguments: Any) -> bytes:

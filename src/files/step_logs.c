@@ -1,0 +1,68 @@
+/* step_logs.c - see step_logs.h. */
+#include "files/step_logs.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/stream_files.h"
+#include "files/job.h"
+#include "files/mirror.h"
+
+struct log {
+    bool is_emptied; /* by the line, each time that it starts */
+    bool is_marked;
+};
+
+static struct table logs;
+
+static bool name_marks(const char *path, char *by_name, char *by_inode)
+{
+    struct stat status;
+    return stat(path, &status) == 0 &&
+           job_path(by_name, JOB_FILES_LOGS "/%.200s", path_name(path)) &&
+           path_format(by_inode, "%s.%llu", by_name, (unsigned long long)status.st_ino);
+}
+
+static void add_log(const struct stream_file *file, bool restores)
+{
+    char by_name[PATH_MAX], by_inode[PATH_MAX];
+    struct log *log = files_follow(file->path) && name_marks(file->path, by_name, by_inode)
+                          ? table_make(&logs, file->path, sizeof *log)
+                          : NULL;
+    if (!log)
+        return;
+    log->is_emptied = !file->appends || path_exists(by_name);
+    /* The task begins anew, and prints all lines again. */
+    if (!restores && !*files.candidate && unlink(by_inode) == 0 && truncate(file->path, 0) != 0)
+        files_warn(file->path, "has some lines twice: %s", strerror(errno));
+    if (restores && !file->appends && file->pid == files.pid)
+        lseek(file->fd, 0, SEEK_END);
+}
+
+void step_logs_begin(bool restores)
+{
+    static struct stream_files found;
+    for (int fd = STDOUT_FILENO; files.job.step_ns > 0 && fd <= STDERR_FILENO; fd++) {
+        stream_files_find(fd, &found);
+        for (int i = 0; i < found.count; i++)
+            add_log(&found.at[i], restores);
+    }
+    if (restores)
+        step_logs_note();
+}
+
+void step_logs_note(void)
+{
+    char by_name[PATH_MAX], by_inode[PATH_MAX];
+    for (struct row *row = NULL; (row = table_next(&logs, row));) {
+        struct log *log = row->value;
+        if (log->is_emptied && !log->is_marked &&
+            !(name_marks(row->path, by_name, by_inode) && path_make_parents(by_name) &&
+              (mkdir(by_name, 0700) == 0 || errno == EEXIST) &&
+              (symlink(".", by_inode) == 0 || errno == EEXIST)))
+            files_warn(row->path, "is emptied by each restart: %s", strerror(errno));
+        log->is_marked = true;
+        mirror_add(row->path, OUTPUT_LOG | (log->is_emptied ? 0 : OUTPUT_APPENDED));
+    }
+}
