@@ -19,4 +19,5 @@ libonward_block_la_SOURCES = \
 	src/world/libraries.c \
 	src/world/outputs.c \
 	src/world/phases.c \
+	src/world/repeated_output.c \
 	src/world/units.c

@@ -21,6 +21,7 @@
 #include "world/hand_over.h"
 #include "world/libraries.h"
 #include "world/phases.h"
+#include "world/repeated_output.h"
 
 /* The members meet before and after a snapshot, and the ranks stand still meanwhile. */
 static const int64_t meetings_ns = 2000000;
@@ -203,6 +204,7 @@ void member_add(const void *bytes, uint64_t size)
 /* All ranks come here, as closing a parallel file needs. */
 _Noreturn static void stop(void)
 {
+    repeated_output_stop();
     libraries_close();
     member_link_send(&rank.link, (struct wire_head){.kind = SCRIPT_WITNESSED}, NULL, 0);
     member_link_await_end();

@@ -24,5 +24,7 @@ libonward_world_la_SOURCES = \
 	src/world/own_member.c \
 	src/world/phases.c \
 	src/world/phases.h \
+	src/world/repeated_output.c \
+	src/world/repeated_output.h \
 	src/world/units.c \
 	src/world/units.h

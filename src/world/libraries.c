@@ -4,6 +4,7 @@
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 
 #include "files/call.h"
@@ -14,6 +15,8 @@
 extern int nc_close(int id) __attribute__((weak));
 extern int ncmpi_close(int id) __attribute__((weak));
 extern int H5close(void) __attribute__((weak));
+extern void *_ZSt4cout __attribute__((weak));
+extern void *_ZNSo5flushEv(void *stream) __attribute__((weak)); /* std::ostream::flush */
 
 enum {
     STREAMBUF_BYTES = 8 * sizeof(void *), /* A filebuf has its lock behind this base class. */
@@ -108,6 +111,16 @@ void libraries_flush(void)
     pthread_mutex_unlock(&filebufs.mutex);
     units_flush();
     fflush(NULL);
+}
+
+/* std::cout has no table of functions before it is constructed. */
+void libraries_flush_output(void)
+{
+    if (_ZNSo5flushEv && &_ZSt4cout && _ZSt4cout)
+        _ZNSo5flushEv(&_ZSt4cout);
+    units_flush_output();
+    if (__fpending(stdout) > 0)
+        fflush(stdout);
 }
 
 /* Neither library of netCDF lists its files, but each refuses an ID that is not in use. */

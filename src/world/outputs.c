@@ -120,3 +120,9 @@ int outputs_note(int64_t step, const void **record, size_t *size, struct error *
     units_put_back();
     return code;
 }
+
+void outputs_end(void)
+{
+    if (outputs.is_on)
+        onward_files_end();
+}

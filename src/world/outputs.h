@@ -30,6 +30,8 @@ int outputs_end_setup(struct error *error);
 /* Gives the record for the state of `step`, valid until the next call. It is NULL if the user has
  * turned the files off. */
 int outputs_note(int64_t step, const void **record, size_t *size, struct error *error);
+/* Call this when the program exits with status 0. */
+void outputs_end(void);
 /* Passes the warnings about files on to the user. */
 void outputs_warn(void);
 

@@ -22,6 +22,7 @@
 #include "world/device_memory.h"
 #include "world/drilled.h"
 #include "world/libraries.h"
+#include "world/repeated_output.h"
 
 static struct {
     enum phase now;
@@ -49,6 +50,7 @@ void phases_fail(int status, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    repeated_output_end();
     if (phases.now >= PHASE_SETUP)
         say("rank %d, step %lld: %s", phases.rank, (long long)member_step(), text);
     else
@@ -74,6 +76,9 @@ static void on_program_exit(int status, void *context)
     if (!phases_have_member())
         return;
     fflush(NULL); /* The destructors of the other libraries have already run. */
+    repeated_output_end();
+    if ((status & 0xff) == 0)
+        outputs_end();
     outputs_warn();
     if ((status & 0xff) == 0 && phases.now != PHASE_FINALIZED)
         phases_fail(1, "the program has exited without MPI_Finalize");
@@ -104,6 +109,7 @@ void phases_begin(const struct outputs_start *start, struct items restored)
     phases.thread = pthread_self();
     check(drilled_open(start->run_directory, start->rank, &phases.error));
     check(outputs_open(start, &phases.error));
+    repeated_output_begin(start->record != NULL);
 }
 
 void phases_finalize(bool (*agree)(long long number))
@@ -164,6 +170,8 @@ bool onward_world_state(int place)
     }
     if (before == PHASE_LOADING)
         check(items_end_load(&phases.items, &phases.error));
+    if (before != PHASE_SAVING)
+        repeated_output_pass(member_step() + (before == PHASE_STEP));
     bool saves = before == PHASE_STEP     ? member_end_step()
                  : before == PHASE_SAVING ? member_end_save()
                                           : member_begin_loop();

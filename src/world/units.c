@@ -13,7 +13,7 @@ extern void _gfortran_ftell_i8_sub(const int *unit, int64_t *offset) __attribute
 extern void _gfortran_fseek_sub(const int *unit, const int64_t *offset, const int *whence,
                                 int *status) __attribute__((weak));
 
-enum { MOST_UNITS = 1024, SEARCHED_UNITS = 1000, NO_UNIT = -1 };
+enum { MOST_UNITS = 1024, SEARCHED_UNITS = 1000, NO_UNIT = -1, OUTPUT_UNIT = 6 };
 
 struct unit {
     int fd, number;
@@ -56,6 +56,12 @@ static void name_units(void)
         if (follow_may_know(fd) && module_find(fd) != NO_UNIT)
             follow_warn(fd, "stays open in a Fortran library other than the shared libgfortran, so "
                             "a restart may write to a wrong position in it");
+}
+
+void units_flush_output(void)
+{
+    if (_gfortran_flush_i4)
+        _gfortran_flush_i4(&(int){OUTPUT_UNIT});
 }
 
 void units_flush(void)

@@ -8,6 +8,8 @@
 
 /* Flushes the units, and lists those of followed files for the calls below. */
 void units_flush(void);
+/* Flushes only the unit of the standard output. */
+void units_flush_output(void);
 
 /* Around a note: sets the descriptors to their units' positions, and back. */
 void units_show_positions(void);

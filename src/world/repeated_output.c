@@ -1,0 +1,194 @@
+/* repeated_output.c - see repeated_output.h. */
+#include "world/repeated_output.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/stream_files.h"
+#include "files/job.h"
+#include "world/libraries.h"
+
+enum { STREAMS = 2, TAIL_BYTES = 1 << 20, LAST_WORDS_BYTES = 4096 };
+
+struct stream {
+    int real, muted;
+    off_t held;  /* where the interrupted step's lines begin in `muted` */
+    char *shown; /* the end of the log, or NULL */
+};
+
+static struct {
+    enum { SHOWN, MUTED, HELD } state;
+    struct mark {
+        int64_t step;
+        int64_t is_stopped; /* No line of a later step has been shown. */
+    } * mark;               /* in a mapped file; NULL outside of a job */
+    struct stream streams[STREAMS];
+} output;
+
+/* Returns the bytes as a new text, or NULL. */
+static char *read_text(int fd, off_t from, off_t to)
+{
+    from = from > 0 ? from : 0;
+    char *text = to >= from ? calloc(1, (size_t)(to - from) + 1) : NULL;
+    if (text && pread(fd, text, (size_t)(to - from), from) < 0)
+        *text = '\0';
+    return text;
+}
+
+static char *read_shown(int fd)
+{
+    static struct stream_files found;
+    char path[PATH_MAX];
+    stream_files_find(fd, &found);
+    int log = found.count > 0 ? open(found.at[0].path, O_RDONLY | O_CLOEXEC) : -1;
+    for (; log < 0 && fd >= STDOUT_FILENO && job_path(path, JOB_FILES_TRANSCRIPT, fd); fd--)
+        log = open(path, O_RDONLY | O_CLOEXEC);
+    if (log < 0)
+        return NULL;
+    off_t size = lseek(log, 0, SEEK_END);
+    char *text = read_text(log, size - TAIL_BYTES, size);
+    close(log);
+    return text;
+}
+
+/* After `onward resume --from` the user expects to see the steps again. */
+static struct mark *map_mark(bool restores)
+{
+    char path[PATH_MAX];
+    struct stat own, rewound;
+    int fd = job_path(path, "shown.%d", files.rank) ? open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600)
+                                                    : -1;
+    if (fd < 0)
+        return NULL;
+    bool is_valid = restores && fstat(fd, &own) == 0 && own.st_size == sizeof(struct mark) &&
+                    !(path_join(path, files.run, "/rewound.json") && stat(path, &rewound) == 0 &&
+                      time_ns(rewound.st_mtim) > time_ns(own.st_mtim));
+    void *mark = is_valid || write_all(fd, &(struct mark){0, true}, sizeof(struct mark))
+                     ? mmap(NULL, sizeof(struct mark), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0)
+                     : MAP_FAILED;
+    close(fd);
+    return mark == MAP_FAILED ? NULL : mark;
+}
+
+static bool open_stream(struct stream *stream, int fd)
+{
+    char path[PATH_MAX];
+    stream->shown = read_shown(fd);
+    return path_format(path, "%s/logs/rank-%d.repeated%s", files.run, files.rank,
+                       fd == STDERR_FILENO ? "-errors" : "") &&
+           (stream->muted = open(path, O_RDWR | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600)) >=
+               0 &&
+           (stream->real = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)) >= 0;
+}
+
+/* Lines from before MPI_Init that are still buffered have been shown too, so nothing is flushed. */
+void repeated_output_begin(bool restores)
+{
+    if (!files.job.is_on)
+        return;
+    files_lock();
+    output.mark = map_mark(restores);
+    if (output.mark && restores && open_stream(&output.streams[0], STDOUT_FILENO) &&
+        open_stream(&output.streams[1], STDERR_FILENO))
+        output.state = MUTED;
+    for (int i = 0; output.state == MUTED && i < STREAMS; i++)
+        dup2(output.streams[i].muted, STDOUT_FILENO + i);
+    files_unlock();
+}
+
+/* Returns the part of the log behind the last line of the step before the interrupted one. */
+static const char *find_anchor(const struct stream *stream)
+{
+    const char *behind = stream->shown;
+    char *before = read_text(stream->muted, stream->held - LAST_WORDS_BYTES, stream->held);
+    const char *end = before && *before ? memrchr(before, '\n', strlen(before) - 1) : NULL;
+    const char *line = end ? end + 1 : before;
+    for (const char *at; line && *line && (at = strstr(behind, line));)
+        behind = at + strlen(line);
+    free(before);
+    return behind;
+}
+
+/* Returns where the lines begin that the interrupted step had not shown. Other ranks' lines and
+ * srun's labels may stand between those that it had. */
+static off_t skip_shown(const struct stream *stream)
+{
+    char *held = stream->shown && !output.mark->is_stopped
+                     ? read_text(stream->muted, stream->held, stream->held + TAIL_BYTES)
+                     : NULL;
+    const char *line = held, *shown = held ? find_anchor(stream) : NULL;
+    for (const char *end; held && (end = strchr(line, '\n')) &&
+                          (shown = memmem(shown, strlen(shown), line, (size_t)(++end - line)));
+         line = end)
+        shown += end - line;
+    off_t offset = stream->held + (line - held);
+    free(held);
+    return offset;
+}
+
+/* A program may have sent its stream to a file of its own meanwhile. */
+static void unmute(struct stream *stream, int fd, off_t from)
+{
+    char piece[BUFSIZ];
+    struct stat now, muted;
+    for (ssize_t count; (count = pread(stream->muted, piece, sizeof piece, from)) > 0 &&
+                        write_all(stream->real, piece, (size_t)count);)
+        from += count;
+    if (fstat(fd, &now) == 0 && fstat(stream->muted, &muted) == 0 && now.st_ino == muted.st_ino &&
+        now.st_dev == muted.st_dev)
+        dup2(stream->real, fd);
+    close(stream->real);
+    close(stream->muted);
+    free(stream->shown);
+}
+
+static void show(void)
+{
+    if (output.state == SHOWN)
+        return;
+    fflush(NULL);
+    files_lock();
+    for (int i = 0; i < STREAMS; i++) {
+        struct stream *stream = &output.streams[i];
+        off_t last = lseek(stream->muted, 0, SEEK_END) - LAST_WORDS_BYTES;
+        unmute(stream, STDOUT_FILENO + i,
+               output.state == HELD ? skip_shown(stream)
+               : last > 0           ? last
+                                    : 0);
+    }
+    files_unlock();
+    output.state = SHOWN;
+}
+
+/* After a stop no step was interrupted, so the next one is not held back. */
+void repeated_output_pass(int64_t step)
+{
+    if (!output.mark || (output.state == MUTED && step < output.mark->step))
+        return;
+    if (output.state == MUTED) {
+        libraries_flush();
+        for (int i = 0; i < STREAMS; i++)
+            output.streams[i].held = lseek(output.streams[i].muted, 0, SEEK_END);
+        output.state = HELD;
+        if (!output.mark->is_stopped)
+            return;
+    }
+    libraries_flush_output();
+    show();
+    *output.mark = (struct mark){step, false};
+}
+
+void repeated_output_stop(void)
+{
+    if (output.mark && output.state == SHOWN)
+        output.mark->is_stopped = true;
+}
+
+void repeated_output_end(void)
+{
+    show();
+}
