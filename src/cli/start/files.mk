@@ -14,6 +14,8 @@ libcli_la_SOURCES += \
 	src/cli/start/gang_hosts.h \
 	src/cli/start/job_line.c \
 	src/cli/start/job_line.h \
+	src/cli/start/job_outputs.c \
+	src/cli/start/job_outputs.h \
 	src/cli/start/line_entry.c \
 	src/cli/start/line_entry.h \
 	src/cli/start/next_job.c \

@@ -4,15 +4,20 @@
 #include <glob.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
+#include "base/file_facts.h"
 #include "base/say.h"
+#include "cli/start/job_outputs.h"
 #include "cli/start/line_entry.h"
 #include "cli/start/same_inputs.h"
 #include "cli/start/script_start.h"
 #include "host/keeper/channel.h"
 #include "host/keeper/succession.h"
+#include "launch/batch/ask.h"
 #include "launch/batch/batch.h"
+#include "launch/batch/job_end.h"
 #include "launch/batch/line_match.h"
 #include "launch/follow/event.h"
 #include "store/rundir/run_file.h"
@@ -33,6 +38,7 @@ struct search {
     json_t *typed; /* its words as the script gave them */
     char base[PATH_MAX];
     char reason[TEXT_BYTES]; /* why an older task is not this line's, or "" */
+    char repeat[TEXT_BYTES]; /* why a complete task does not spare this line its run, or "" */
 };
 
 static struct {
@@ -43,7 +49,7 @@ static struct {
 } decision;
 
 /* ---- labels ----
- * A later line may name the dated folder of an earlier one. The files are in the old folder. */
+ * A later line may name the dated folder of an earlier one. Both get the old name. */
 
 static const char *name_labels(char name[JOB_BOOK_NAME_BYTES + 8])
 {
@@ -94,7 +100,7 @@ static void use_labels(struct search *search)
         }
     }
     decision.words = json_deep_copy(decision.words);
-    json_decref(labels);
+    decision.line.labels = labels ? labels : json_object();
 }
 
 /* ---- a task that exists ---- */
@@ -108,6 +114,13 @@ static bool has_other_inputs(struct search *search, const struct candidate *cand
     if (line_entry_apply(candidate->words, record))
         same_inputs_judge_line(search->options, record, rundir, &verdict);
     line_entry_apply(json_object_get(search->own, "words"), record);
+    struct error reason;
+    if (!verdict.is_changed && candidate->is_complete &&
+        !job_outputs_hold(search->options, &decision.line.book, rundir, &reason)) {
+        snprintf(search->repeat, sizeof search->repeat, "task %s has run this line, but %s",
+                 event_text(candidate->entry, "task"), reason.text);
+        return true;
+    }
     if (verdict.is_changed && !*search->reason)
         snprintf(search->reason, sizeof search->reason, "task %s had other inputs: %s",
                  event_text(candidate->entry, "task"), verdict.changes);
@@ -198,9 +211,8 @@ static void tell_words(const char *task, const json_t *was, const json_t *is, co
         const char *before = i > 0 ? json_string_value(json_array_get(words, i - 1)) : "";
         const char *option = *before == '-' ? before : "", *blank = *option ? " " : "";
         if (!json_equal(word, json_array_get(is, i)))
-            say("task %s keeps %.40s%s%.300s in place of %.300s: later commands find its files "
-                "under the old name",
-                task, option, blank, text, json_string_value(json_array_get(is, i)));
+            say("task %s keeps %.40s%s%.300s in place of %.300s", task, option, blank, text,
+                json_string_value(json_array_get(is, i)));
         else if (!json_equal(word, json_array_get(was, i)))
             say("task %s gets %.40s%s%.300s in place of %.300s", task, option, blank, text,
                 json_string_value(json_array_get(was, i)));
@@ -224,13 +236,15 @@ static void take(struct search *search, const struct candidate *found)
     decision.line.replaced = (int)event_number(found->entry, "replaced");
     if (!search->options->task)
         say(found->is_complete ? "job %s has completed this line before, as task %s: the line is "
-                                 "passed over, and its output is not repeated"
+                                 "passed over"
                                : "job %s has begun this line before: task %s goes on",
             event_text(found->entry, "job"), task);
     tell_words(task, json_object_get(found->entry, "words"), json_object_get(search->own, "words"),
                found->words);
     if (line_entry_count_variables(found->entry, search->own, &names) > 0)
         say("warning: task %s began with other values of %s", task, text);
+    line_entry_list_labels(found->entry, search->own, note_label, decision.line.labels);
+    job_outputs_follow_names(&decision.line, false);
     line_entry_keep_stamps(found->entry, search->own);
     store_labels(search, found->entry, found->words);
 }
@@ -296,6 +310,8 @@ static int begin_task(struct search *search, struct error *error)
 {
     char path[PATH_MAX + RUNDIR_TASK_BYTES], *task = decision.task;
     int code = ONWARD_ERR_IN_USE;
+    if (*search->repeat) /* An unfinished task then belongs to a later line. */
+        decision.line.replaced = 0;
     for (int number = 1; code == ONWARD_ERR_IN_USE && number < MOST_TASKS; number++) {
         snprintf(task, RUNDIR_TASK_BYTES, number == 1 ? "%s" : "%.55s-%d", search->record->task,
                  number);
@@ -303,7 +319,9 @@ static int begin_task(struct search *search, struct error *error)
         if (access(path, F_OK) != 0)
             code = add_own(search, task, true, error);
     }
-    if (*search->reason)
+    if (*search->repeat)
+        say("%s: the line runs again", search->repeat);
+    else if (*search->reason)
         say("warning: task %s is new, and begins at step 0: %s", task, search->reason);
     else if (decision.line.book.continues)
         say("task %s is new, and begins at step 0: no earlier start of the job has reached this "
@@ -323,6 +341,10 @@ static int take_named_task(struct search *search, struct error *error)
     bool is_earlier = strcmp(event_text(found.entry, "allocation"), decision.line.book.allocation);
     found.entry = is_listed ? found.entry : line_entry_recall(search->base, task);
     struct rundir *rundir = job_book_open_task(found.entry, &found.is_complete);
+    if (found.is_complete && !is_listed && decision.line.book.begins_anew &&
+        script_start_has_job_step(search->record))
+        inputs_start_afresh(rundir, "the job runs its lines again",
+                            NULL); /* Or else it stays complete. */
     if (rundir && is_earlier && (is_listed || !found.is_complete))
         found.words = line_entry_match(found.entry, search->own, NULL);
     rundir_close(rundir);
@@ -349,9 +371,57 @@ static void move_to_nodes(struct search *search)
     json_decref(was);
 }
 
+/* ---- the run directory ---- */
+
+static bool is_on_network(const char *path)
+{
+    struct statfs system;
+    return statfs(path, &system) == 0 && is_network_file_system(system.f_type);
+}
+
+static bool is_on_own_disk(const char *path, const char *shared)
+{
+    struct stat one, other;
+    return !is_on_network(path) && stat(path, &one) == 0 && stat(shared, &other) == 0 &&
+           one.st_dev != other.st_dev;
+}
+
+static bool has_task(const char *directory, const char *task)
+{
+    char path[PATH_MAX + RUNDIR_TASK_BYTES + 16];
+    snprintf(path, sizeof path, "%s/onward-runs/%s", directory, task ? task : "");
+    return task && access(path, F_OK) == 0;
+}
+
+/* The next allocation lacks this node's own disk, and the script may remove a folder that it has
+ * made. A task then goes to the directory of submission. A name of the user's may stand for another
+ * task in each folder, so only such a disk moves a new task with one. */
+static void choose_base(const struct search *search, const struct batch_job *job)
+{
+    char base[PATH_MAX];
+    struct timespec birth;
+    const char *task = search->options->task, *home = getenv("HOME"), *safe = job->directory;
+    if (search->options->directory || batch_variable("ONWARD_DIR") || job->is_interactive ||
+        has_task(".", task))
+        return;
+    if (!safe || access(safe, W_OK) != 0 || (home && is_on_network(home) && !is_on_network(safe)))
+        safe = home;
+    bool is_made = script_start_has_job_step(search->record) && safe &&
+                   (!task || has_task(safe, task)) && job->begin_s > 0 &&
+                   file_read_birth(".", &birth) && (double)(birth.tv_sec + 1) >= job->begin_s;
+    if (safe && access(safe, W_OK) == 0 && (is_made || is_on_own_disk(".", safe)) &&
+        file_join(base, sizeof base, safe, "onward-runs", NULL) == ONWARD_OK)
+        setenv("ONWARD_DIR", base, 1);
+}
+
 static int decide(struct search *search, bool again, struct error *error)
 {
     const char *directory = search->options->directory;
+    struct batch_job job;
+    batch_now()->find_job(&job);
+    job_end_withdraw(job.script_pid);
+    if (!again)
+        choose_base(search, &job);
     int code = rundir_base(directory, search->base, sizeof search->base, error);
     if (code == ONWARD_OK && !again)
         code = job_book_open(&decision.line.book, directory, error);

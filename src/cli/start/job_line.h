@@ -13,6 +13,7 @@ struct job_line {
     bool has_same_words; /* The line is the task's own, even if some words are new. */
     bool is_passed_over; /* An earlier allocation has completed the task. */
     int replaced;        /* the unfinished tasks in a row whose place this one has taken */
+    json_t *labels; /* {NEW: OLD} for each text that the script has made anew, as by the date */
 };
 
 /* Gives the record its task's name and the words for the ranks. It may also change the working

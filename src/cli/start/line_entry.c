@@ -70,10 +70,15 @@ static void add_variables(json_t *entry, const struct task_record *record)
     static const char *const secrets[] = {"KEY", "TOKEN", "SECRET", "PASS", "AUTH", "CRED", NULL};
     struct line_origin origin = read_origin(entry);
     json_t *sums = json_pack("{s:i}", "-n", (int)record->workers), *stamped = json_object();
+    json_t *folders = json_object();
     char name[128];
     for (char **each = environ; *each; each++) {
         size_t length = strcspn(*each, "=");
         snprintf(name, sizeof name, "%.*s", (int)length, *each);
+        const char *value = *each + length + ((*each)[length] == '=');
+        if ((strstr(value, "tmp.") || (strchr(value, '/') && strstr(value, origin.job))) &&
+            access(value, X_OK) == 0 && !contains_any(name, secrets))
+            json_object_set_new(folders, name, encode(value));
         if (!environment_is_shared(*each) || contains_any(name, passing) ||
             contains_any(name, secrets))
             continue;
@@ -84,6 +89,7 @@ static void add_variables(json_t *entry, const struct task_record *record)
     }
     json_object_set_new(entry, "variables", sums);
     json_object_set_new(entry, "stamped", stamped);
+    json_object_set_new(entry, "folders", folders);
     hosts_clear(&origin.nodes);
 }
 
@@ -244,6 +250,30 @@ size_t line_entry_count_variables(const json_t *was, const json_t *is, struct wo
     }
     json_decref(all);
     return count;
+}
+
+void line_entry_list_labels(const json_t *was, const json_t *is,
+                            void (*take)(void *context, const char *old, const char *new),
+                            void *context)
+{
+    struct line_origins origins = read_origins(was, is);
+    const json_t *old = json_object_get(was, "words"), *new = json_object_get(is, "words");
+    const char *name;
+    json_t *value;
+    for (size_t i = 0; i < json_array_size(old) && i < json_array_size(new); i++)
+        line_list_labels(json_string_value(json_array_get(old, i)),
+                         json_string_value(json_array_get(new, i)), take, context);
+    for (const char *const *key = (const char *const[]){"stamped", "folders", NULL}; *key; key++)
+        json_object_foreach(json_object_get(was, *key), name, value)
+        {
+            const char *one = json_string_value(value),
+                       *other = event_text(json_object_get(is, *key), name);
+            char *word = one && *other ? line_match_word(&origins, name, one, other) : NULL;
+            if (word)
+                line_list_labels(one, other, take, context);
+            free(word);
+        }
+    clear_origins(&origins);
 }
 
 void line_entry_keep_stamps(const json_t *was, const json_t *is)

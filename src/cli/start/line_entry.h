@@ -5,7 +5,9 @@
  *     copy, is_named                 which of srun's copies ran the line; whether it had --task
  *     allocation, job, node_list, nodes, begin_s, line_s     its origin (launch/batch/line_match.h)
  *     variables                      {NAME: CHECKSUM}. A value may be a secret, and is not stored
- *     stamped                        {NAME: VALUE} for the few that have a time stamp */
+ *     stamped                        {NAME: VALUE} for the few that have a time stamp
+ *     folders                        {NAME: VALUE} for those that name a folder of this allocation
+ */
 #ifndef LAUNCH_LINE_ENTRY_H
 #define LAUNCH_LINE_ENTRY_H
 
@@ -24,6 +26,11 @@ json_t *line_entry_match(const json_t *was, const json_t *is, struct words *diff
 json_t *line_entry_move(const json_t *was, const json_t *is);
 /* Counts the variables that differ, and names them in `names`, which may be NULL. */
 size_t line_entry_count_variables(const json_t *was, const json_t *is, struct words *names);
+/* Calls `take` for each field of the words and variables that the script has made anew. The texts
+ * are encoded. */
+void line_entry_list_labels(const json_t *was, const json_t *is,
+                            void (*take)(void *context, const char *old, const char *new),
+                            void *context);
 /* Gives variables with a time stamp their old values, and says so. */
 void line_entry_keep_stamps(const json_t *was, const json_t *is);
 

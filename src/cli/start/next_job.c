@@ -300,9 +300,10 @@ void next_job_follow(const struct launch_options *options, int exit_code)
     ends_script = options->requeue && (exit_code == EXIT_RESUMABLE || exit_code == EXIT_TOO_FEW);
 }
 
-void next_job_leave(void)
+bool next_job_leave(bool must_end)
 {
     struct batch_job job;
+    ends_script |= must_end;
     if (ends_script && job_script_waits())
         say("the job script ends here, so that its next line does not run in this allocation");
     if (ends_script && job_script_waits())
@@ -310,4 +311,5 @@ void next_job_leave(void)
     if (ends_script && batch_now() && batch_now()->find_job(&job) && job.is_in_step &&
         !job.is_interactive)
         sleep_s(kill_limit_s); /* The script waits for the step until the batch system ends both. */
+    return !ends_script;
 }

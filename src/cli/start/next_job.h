@@ -20,7 +20,7 @@ void next_job_forgo(const struct launch_options *options, const struct rundir *r
 /* Call this instead if another launcher has ended the task, and has dealt with the job. */
 void next_job_follow(const struct launch_options *options, int exit_code);
 
-/* Ends the job script if its next line must not run. Call this last. */
-void next_job_leave(void);
+/* Ends the job script if its next line must not run. Returns whether the script goes on. */
+bool next_job_leave(bool must_end);
 
 #endif

@@ -84,8 +84,8 @@ static void add_variables(struct inputs *inputs, const struct task_words *mpirun
     inputs_add_value(inputs, "-x", variables.used > 0 ? text : "not given");
 }
 
-static void collect(struct same_inputs *same, const struct launch_options *options,
-                    const struct task_record *record, bool again)
+void same_inputs_renew(struct same_inputs *same, const struct launch_options *options,
+                       const struct task_record *record, bool again)
 {
     first_versions_destroy(same->versions);
     inputs_destroy(same->inputs);
@@ -114,7 +114,7 @@ void same_inputs_recall(struct same_inputs *same, const struct launch_options *o
     if ((!is_kind(record, "run") && !is_kind(record, "plain")) ||
         python_is_resident(record->arguments, record->argument_count))
         return;
-    collect(same, options, record, true);
+    same_inputs_renew(same, options, record, true);
     if (inputs_judge(same->inputs, rundir, false, &verdict, NULL) == ONWARD_OK &&
         verdict.is_changed)
         say("warning: task %s goes on with other inputs: %s", record->task, verdict.changes);
@@ -130,7 +130,7 @@ void same_inputs_judge_line(const struct launch_options *options, const struct t
     if (rundir_read_task(rundir, &stored, NULL) != ONWARD_OK)
         return;
     line.program = stored.program;
-    collect(&same, options, &line, false);
+    same_inputs_renew(&same, options, &line, false);
     inputs_judge(same.inputs, rundir, true, verdict, NULL);
     same_inputs_close(&same);
     task_record_clear(&stored);
@@ -159,7 +159,7 @@ int same_inputs_collect(struct same_inputs *same, const struct launch_options *o
     if (given && start_is_world(record)) /* The ranks apply it to the files that they read. */
         setenv(INPUTS_RULE_VARIABLE, given, 1);
     setenv("ONWARD_DIR", base, 1); /* A directory that holds it is no input. */
-    collect(same, options, record, *again);
+    same_inputs_renew(same, options, record, *again);
     if (same->rule != INPUTS_AFRESH ||
         rundir_open_owned(base, record->task, NULL, &rundir, NULL) != ONWARD_OK)
         return ONWARD_OK; /* The start meets the same obstacle, or makes a new task. */
@@ -174,7 +174,7 @@ int same_inputs_collect(struct same_inputs *same, const struct launch_options *o
     if (!is_changed)
         return code;
     /* The comparison has copied what is known of the old task's files. */
-    collect(same, options, record, *again);
+    same_inputs_renew(same, options, record, *again);
     if (*again) {
         record->created = NULL;
         record->subtask_count = 0;

@@ -23,6 +23,10 @@ int same_inputs_collect(struct same_inputs *same, const struct launch_options *o
                         const char *base, struct task_record *record, bool *again,
                         struct error *error);
 
+/* Looks at the files once more. */
+void same_inputs_renew(struct same_inputs *same, const struct launch_options *options,
+                       const struct task_record *record, bool again);
+
 /* Collects them for a launcher that takes a running task over, and warns of changes. */
 void same_inputs_recall(struct same_inputs *same, const struct launch_options *options,
                         const struct task_record *record, const struct rundir *rundir);

@@ -13,6 +13,7 @@
 #include "cli/start/ending.h"
 #include "cli/start/gang_hosts.h"
 #include "cli/start/growing_job.h"
+#include "cli/start/job_outputs.h"
 #include "cli/start/next_job.h"
 #include "cli/start/same_inputs.h"
 #include "cli/start/script_start.h"
@@ -59,6 +60,7 @@ struct start_paths {
     struct command_settings command; /* which mpirun runs the task, and how */
     struct mpirun_line line;
     struct succession succession;
+    const struct job_line *job_line;
     bool again;         /* The task is resumed. */
     bool has_found_end; /* The task had reached its last step before this start. */
 };
@@ -240,6 +242,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
         settings.plain = &plain;
     int code = supervise(&settings, &result, error);
     task_viewer_end(&viewer, &result.status);
+    job_outputs_close(result.has_moved);
     if (result.has_moved) {
         notify_hand_over(notify);
         return ending_follow(options, &paths->succession, rundir, &result);
@@ -306,6 +309,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     if (options->notify &&
         notify_open(options->notify, base, record->task, &notify, &error) != ONWARD_OK)
         return say_error(&error);
+    job_outputs_run();
     exit_code = supervise_claimed(&watching, rundir, incarnation, record, paths, allotment, notify);
     notify_close(notify);
     return exit_code;
@@ -317,10 +321,15 @@ static int open_task(const struct launch_options *options, struct task_record *r
                      struct start_paths *paths, const char *base, bool again,
                      struct rundir **rundir, struct error *error)
 {
-    if (paths->succession.won.term > 0) /* The programs have read their inputs long ago. */
-        return successor_open_task(&paths->succession, base, record->task, rundir, error);
+    int code;
+    if (paths->succession.won.term > 0) { /* The programs have read their inputs long ago. */
+        code = successor_open_task(&paths->succession, base, record->task, rundir, error);
+        return code == ONWARD_OK
+                   ? job_outputs_open(options, record, paths->job_line, *rundir, true, error)
+                   : code;
+    }
     successor_await_save(base, record->task);
-    int code = same_inputs_collect(&paths->same, options, base, record, &again, error);
+    code = same_inputs_collect(&paths->same, options, base, record, &again, error);
     if (code == ONWARD_OK && again) /* The task may have been moved to another file system. */
         code = file_system_check(base, error);
     if (code != ONWARD_OK)
@@ -332,6 +341,10 @@ static int open_task(const struct launch_options *options, struct task_record *r
     kept.options = launch_options_list(options, record, SPAN_TASK);
     code = rundir_open_owned(base, record->task, again ? NULL : &kept, rundir, error);
     task_words_clear(&kept.options);
+    if (code == ONWARD_OK)
+        code = job_outputs_open(options, record, paths->job_line, *rundir, false, error);
+    if (code == ONWARD_OK && paths->job_line->book.continues) /* Named outputs may be back. */
+        same_inputs_renew(&paths->same, options, record, again);
     if (code == ONWARD_OK)
         code = same_inputs_admit(&paths->same, *rundir, record, again, error);
     if (code == ONWARD_OK && options->hooks.prepare)
@@ -387,6 +400,7 @@ static int start_program(const struct launch_options *options, struct task_recor
              !is_complete(options, record, base, &paths->same, &exit_code))
         exit_code = say_error(&error);
     same_inputs_close(&paths->same);
+    job_outputs_close(false);
     if (exit_code == EXIT_USAGE)
         rundir_discard(rundir);
     rundir_close(rundir);
@@ -518,6 +532,17 @@ static int start_placed(const struct launch_options *options, struct task_record
                          record->argument_count);
 }
 
+/* The script's later commands would mix a changed input with an unfinished result. */
+static void leave_line(const struct job_line *line, const char *task, int exit_code)
+{
+    job_book_note_end(&line->book, task, LINE_IS_OPEN); /* for the time of the allocation's end */
+    if (next_job_leave(job_outputs_are_refused()) && exit_code != EXIT_RESUMABLE &&
+        exit_code != EXIT_TOO_FEW)
+        job_book_note_end(&line->book, task,
+                          line->is_passed_over ? LINE_IS_PASSED_OVER : LINE_HAS_RUN);
+    job_outputs_leave();
+}
+
 int start_task(const struct launch_options *options, struct task_record *record, bool again)
 {
     struct start_paths paths = {.again = again};
@@ -532,7 +557,8 @@ int start_task(const struct launch_options *options, struct task_record *record,
         !growing_job_leads(options, record, &exit_code))
         return exit_code;
     launch_options_fill(&here);
-    const struct job_line *line = job_line_find(options, record, again);
+    const struct job_line *line = paths.job_line = job_line_find(options, record, again);
+    job_book_note_end(&line->book, record->task, LINE_IS_OPEN);
     struct task_record placed = *record;
     paths.same.has_same_words = line->has_same_words;
     paths.same.is_passed_over = line->is_passed_over;
@@ -550,6 +576,6 @@ int start_task(const struct launch_options *options, struct task_record *record,
     free(paths.hosts);
     free(paths.gang_hosts);
     free(paths.agent);
-    next_job_leave();
+    leave_line(line, record->task, exit_code);
     return exit_code;
 }

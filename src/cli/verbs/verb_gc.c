@@ -13,11 +13,13 @@
 
 #include "base/say.h"
 #include "cli/base/options.h"
+#include "cli/start/job_outputs.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/verb.h"
 #include "cli/view/progress.h"
 #include "host/segments.h"
 #include "host/session.h"
+#include "launch/outputs/line_files.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/copies/local_strays.h"
 
@@ -116,6 +118,19 @@ static int look_at_checkpoints(struct gc *gc, const char *run, const char *task,
     return code;
 }
 
+static void look_at_kept_outputs(struct gc *gc, const char *run, const char *task)
+{
+    char path[PATH_MAX], what[512];
+    if (access(line_files_path(path, run, JOB_FILES_COPIES), F_OK) != 0 ||
+        job_outputs_are_needed(run))
+        return;
+    snprintf(what, sizeof what,
+             "task %s, which is complete: copies and links of its outputs, for a requeue", task);
+    tell(gc, (uint64_t)job_files_used_bytes(run), what);
+    if (gc->removes)
+        line_files_try((struct line_call){.action = LINE_DISCARD, .run_directory = run});
+}
+
 /* gc owns the task while it removes checkpoints, so that nobody can resume the task with more steps
  * meanwhile. */
 static int look_at_task(struct gc *gc, const char *task, struct error *error)
@@ -134,6 +149,8 @@ static int look_at_task(struct gc *gc, const char *task, struct error *error)
     bool keeps = record.keep.every > 0 || (record.keep.best && *record.keep.best);
     if (code == ONWARD_OK && standing.complete && (gc->removes || !standing.owned) && !keeps)
         code = look_at_checkpoints(gc, rundir_path(rundir), task, error);
+    if (code == ONWARD_OK && standing.complete && (gc->removes || !standing.owned))
+        look_at_kept_outputs(gc, rundir_path(rundir), task);
     if (record.copies.directory && *record.copies.directory)
         note_local_directory(gc, record.copies.directory);
     task_record_clear(&record);

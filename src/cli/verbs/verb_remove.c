@@ -10,6 +10,7 @@
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "launch/hosts/keepers.h"
+#include "launch/outputs/line_files.h"
 #include "launch/programs/find.h"
 #include "store/copies/local_strays.h"
 #include "store/io/file.h"
@@ -74,6 +75,8 @@ static int remove_task(const char *base, const char *task)
         code = rundir_read_task(rundir, &record, &error);
     if (code == ONWARD_OK) {
         sweep_hosts(&record, base);
+        line_files_try(
+            (struct line_call){.action = LINE_DISCARD, .run_directory = rundir_path(rundir)});
         file_remove_tree(rundir_path(rundir));
         local_remove_strays(record.copies.directory);
         if (access(rundir_path(rundir), F_OK) == 0)

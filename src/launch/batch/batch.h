@@ -111,6 +111,11 @@ struct batch_system {
     /* This command reaches a host of the job as ssh would. NULL selects `onward-host reach'. */
     const char *agent;
 
+    /* Returns when the job last went back into the queue, in whole seconds since 1970, or 0. */
+    double (*requeue_time_s)(void);
+    /* Returns whether the job is over if its script now exits with status 0. */
+    bool (*ends_for_good)(void);
+
     /* Returns the beginning of the job's script, or NULL. */
     const char *(*script_text)(void);
     /* Returns how long before the job's end its script alone may get a signal, or 0. */

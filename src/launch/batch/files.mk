@@ -6,6 +6,8 @@ liblaunch_la_SOURCES += \
 	src/launch/batch/batch.h \
 	src/launch/batch/job_book.c \
 	src/launch/batch/job_book.h \
+	src/launch/batch/job_end.c \
+	src/launch/batch/job_end.h \
 	src/launch/batch/job_file.c \
 	src/launch/batch/job_file.h \
 	src/launch/batch/job_script.c \

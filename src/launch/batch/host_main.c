@@ -1,6 +1,7 @@
 /* host_main.c - onward-host, the batch system's helper on a host of the job.
  *
  *     onward-host reach HOST COMMAND...    runs the command on a host of the job, as ssh would
+ *     onward-host outputs NODE RUN         puts a complete line's outputs back on this node's disk
  *
  * Each batch system has further verbs of its own (struct batch_system). */
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include "core/place.h"
 #include "launch/batch/batch.h"
 #include "launch/hosts/link.h"
+#include "launch/outputs/line_files.h"
 
 enum { UNREACHED = 255 }; /* as ssh exits */
 
@@ -29,9 +31,28 @@ static bool has_left_job(const char *host)
     return !is_there;
 }
 
+static void print_warning(void *context, const char *text)
+{
+    (void)context;
+    printf("onward: warning: %s\n", text);
+}
+
+static int put_outputs_back(const char *node, const char *run)
+{
+    struct error error;
+    struct line_call call = {.action = LINE_ON_NODE,
+                             .run_directory = run,
+                             .is_complete = true,
+                             .node = atoi(node),
+                             .tell = print_warning};
+    return line_files_call(call, &error) == ONWARD_OK ? 0 : say_error(&error);
+}
+
 int main(int argc, char **argv)
 {
     int exit_code;
+    if (argc == 4 && !strcmp(argv[1], "outputs"))
+        return put_outputs_back(argv[2], argv[3]);
     if (argc > 2 && !strcmp(argv[1], "reach") && getenv(LINK_CHECKS_JOB) && has_left_job(argv[2]))
         return UNREACHED;
     if (batch_run_helper(argc, argv, &exit_code))

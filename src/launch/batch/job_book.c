@@ -15,10 +15,13 @@
 #include "launch/batch/ask.h"
 #include "launch/batch/batch.h"
 #include "launch/follow/event.h"
+#include "launch/outputs/line_files.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_completion.h"
 
 enum { PATH_BYTES = PATH_MAX + 2 * JOB_BOOK_NAME_BYTES, NAME_BYTES = JOB_BOOK_NAME_BYTES };
+
+static const double own_requeue_s = 10;
 
 /* ---- entries ---- */
 
@@ -101,6 +104,69 @@ struct rundir *job_book_open_task(const json_t *entry, bool *is_complete)
     return rundir;
 }
 
+/* A task that a later line has replaced stays unfinished for good, and does not count. */
+bool job_book_has_unfinished_task(const struct job_book *book)
+{
+    bool is_unfinished = false, is_complete;
+    json_t *entries = job_book_list(book);
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        const json_t *entry = json_array_get(entries, i);
+        struct rundir *rundir = job_book_open_task(entry, &is_complete);
+        is_unfinished &= event_number(entry, "replaced") <= 0;
+        is_unfinished |= rundir && !is_complete;
+        rundir_close(rundir);
+    }
+    json_decref(entries);
+    return is_unfinished;
+}
+
+/* ---- the ends of the lines ---- */
+
+/* Without this note, a job that requeues itself passes over the line once more. */
+void job_book_note_end(const struct job_book *book, const char *task, enum line_end end)
+{
+    char name[RUNDIR_TASK_BYTES + 8];
+    snprintf(name, sizeof name, "%s.ended", task);
+    if (*book->path)
+        run_file_save(book->path, name, json_pack("{s:i}", "end", end), NULL);
+}
+
+static bool have_all_ended(const struct job_book *book, enum line_end least)
+{
+    char name[RUNDIR_TASK_BYTES + 8];
+    json_t *entries = job_book_list(book);
+    bool have_ended = json_array_size(entries) > 0;
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        const json_t *entry = json_array_get(entries, i);
+        snprintf(name, sizeof name, "%s.ended", event_text(entry, "task"));
+        json_t *note = run_file_load(book->path, name);
+        have_ended |= event_number(entry, "replaced") > 0;
+        have_ended &= event_number(note, "end") >= least;
+        json_decref(note);
+    }
+    json_decref(entries);
+    return have_ended;
+}
+
+bool job_book_has_ended(const struct job_book *book)
+{
+    return have_all_ended(book, LINE_HAS_RUN);
+}
+
+double job_book_last_change_s(const struct job_book *book, double before_s)
+{
+    struct stat status;
+    double last_s = 0;
+    DIR *folder = opendir(book->path);
+    for (const struct dirent *file; folder && (file = readdir(folder));)
+        if (fstatat(dirfd(folder), file->d_name, &status, 0) == 0 && S_ISREG(status.st_mode) &&
+            (double)status.st_mtime < before_s)
+            last_s = fmax(last_s, (double)status.st_mtime);
+    if (folder)
+        closedir(folder);
+    return last_s;
+}
+
 /* ---- which book ---- */
 
 static void make_plain(char *name)
@@ -147,21 +213,49 @@ static bool take_book(struct job_book *book, const json_t *head)
     return is_there;
 }
 
-/* A task that a later line has replaced stays unfinished for good, and does not count. */
 static bool has_unfinished_task(const json_t *head)
 {
     struct job_book book = {.path = ""};
-    bool is_unfinished = false, is_complete;
-    json_t *entries = take_book(&book, head) ? job_book_list(&book) : NULL;
+    return take_book(&book, head) && job_book_has_unfinished_task(&book);
+}
+
+static bool has_requeue_command(const char *script)
+{
+    for (const char *line = script; line && *line;
+         line += strcspn(line, "\n"), line += *line != '\0') {
+        const char *command = strstr(line, "scontrol"),
+                   *word = command ? strstr(command, " requeue") : NULL;
+        if (word && word < line + strcspn(line, "\n") && line[strspn(line, " \t")] != '#')
+            return true;
+    }
+    return false;
+}
+
+/* A program may exit before its work is done, and leave the requeue to the script. Slurm does not
+ * tell who has requeued a job. If the command is not in the script itself, the job shows its habit
+ * when it goes back into the queue right after all of its lines were passed over. */
+static bool has_requeued_itself(const json_t *head, const char *script)
+{
+    bool is_complete;
+    struct job_book book = {.path = ""};
+    if (!take_book(&book, head) || !job_book_has_ended(&book) || !batch_now()->requeue_time_s)
+        return false;
+    if (!has_requeue_command(script) &&
+        (!have_all_ended(&book, LINE_IS_PASSED_OVER) ||
+         fabs(batch_now()->requeue_time_s() - job_book_last_change_s(&book, INFINITY)) >
+             own_requeue_s))
+        return false;
+    json_t *entries = job_book_list(&book);
     for (size_t i = 0; i < json_array_size(entries); i++) {
-        const json_t *entry = json_array_get(entries, i);
-        struct rundir *rundir = job_book_open_task(entry, &is_complete);
-        is_unfinished &= event_number(entry, "replaced") <= 0;
-        is_unfinished |= rundir && !is_complete;
+        struct rundir *rundir = job_book_open_task(json_array_get(entries, i), &is_complete);
+        if (rundir)
+            line_files_try(
+                (struct line_call){.action = LINE_DISCARD, .run_directory = rundir_path(rundir)});
         rundir_close(rundir);
     }
     json_decref(entries);
-    return is_unfinished;
+    say("job %s has requeued itself after its last line, so its lines run again", batch_job());
+    return true;
 }
 
 /* `kind` is as in "afterany:", which a list of job IDs follows. */
@@ -216,10 +310,12 @@ static int begin_allocation(struct job_book *book, const struct batch_job *job, 
     int64_t before = event_number(head, "script");
     bool is_requeued = head &&
                        (job->restarts < 0 || job->restarts > event_number(head, "restarts")) &&
-                       (sum == 0 || before == 0 || before == sum) && take_book(book, head);
-    bool follows =
-        !is_requeued && script && job->dependency && follow_chain(book, job, shelf, chain);
-    book->continues = is_requeued || follows || job->restarts > 0;
+                       (sum == 0 || before == 0 || before == sum);
+    book->begins_anew = is_requeued && has_requeued_itself(head, script);
+    is_requeued = is_requeued && !book->begins_anew && take_book(book, head);
+    bool follows = !is_requeued && !book->begins_anew && script && job->dependency &&
+                   follow_chain(book, job, shelf, chain);
+    book->continues = is_requeued || follows || (job->restarts > 0 && !book->begins_anew);
     book->may_have_unlisted =
         is_requeued ? json_is_true(json_object_get(head, "unlisted")) : !head && job->restarts != 0;
     int code = *book->path
@@ -227,10 +323,11 @@ static int begin_allocation(struct job_book *book, const struct batch_job *job, 
                    : file_join(book->path, sizeof book->path, shelf, book->allocation, error);
     if (code == ONWARD_OK)
         code = file_make_directories(book->path, error);
-    json_t *own = json_pack("{s:s, s:s, s:i, s:I, s:o, s:b, s:b}", "job", job->id, "allocation",
-                            book->allocation, "restarts", job->restarts, "script", (json_int_t)sum,
-                            "book", channel_encode(book->path, strlen(book->path)), "continues",
-                            book->continues, "unlisted", book->may_have_unlisted);
+    json_t *own =
+        json_pack("{s:s, s:s, s:i, s:I, s:o, s:b, s:b, s:b}", "job", job->id, "allocation",
+                  book->allocation, "restarts", job->restarts, "script", (json_int_t)sum, "book",
+                  channel_encode(book->path, strlen(book->path)), "continues", book->continues,
+                  "unlisted", book->may_have_unlisted, "anew", book->begins_anew);
     if (code == ONWARD_OK)
         code = run_file_save(shelf, name, json_incref(own), error);
     if (code == ONWARD_OK && script)
@@ -258,6 +355,7 @@ int job_book_open(struct job_book *book, const char *directory, struct error *er
     if (!strcmp(event_text(head, "allocation"), book->allocation) && take_book(book, head)) {
         book->continues = json_is_true(json_object_get(head, "continues"));
         book->may_have_unlisted = json_is_true(json_object_get(head, "unlisted"));
+        book->begins_anew = json_is_true(json_object_get(head, "anew"));
     } else {
         code = begin_allocation(book, &job, shelf, name, head, error);
     }

@@ -4,6 +4,7 @@
  *                   chain-HASH.json         the head of the newest job with this script and name
  *                   BOOK/TASK.json          an entry: the line that began the task
  *                   BOOK/TASK@ALLOCATION    a claim: a line of that allocation has taken the task
+ *                   BOOK/TASK.ended         the script has gone on behind the task's line
  *
  * A job keeps its book through requeues. A job of a chain takes over the book of an unfinished
  * predecessor. Entries and claims are created exclusively, so parallel lines need no lock. */
@@ -22,6 +23,7 @@ struct job_book {
     char path[PATH_MAX]; /* "": not open */
     char allocation[JOB_BOOK_NAME_BYTES];
     bool continues;         /* An earlier allocation or job has run this script. */
+    bool begins_anew;       /* That one has requeued itself, to run its lines again. */
     bool may_have_unlisted; /* That one has left no book, as a release before 0.6 does. */
 };
 
@@ -40,5 +42,13 @@ void job_book_release(const struct job_book *book, const char *task);
 
 /* Opens an entry's run directory. Returns NULL if the task was removed. */
 struct rundir *job_book_open_task(const json_t *entry, bool *is_complete);
+bool job_book_has_unfinished_task(const struct job_book *book);
+
+enum line_end { LINE_IS_OPEN, LINE_HAS_RUN, LINE_IS_PASSED_OVER };
+void job_book_note_end(const struct job_book *book, const char *task, enum line_end end);
+/* Returns whether the script has gone on behind all of its lines. */
+bool job_book_has_ended(const struct job_book *book);
+/* Returns when a line has last written to the book before that time, or 0. */
+double job_book_last_change_s(const struct job_book *book, double before_s);
 
 #endif

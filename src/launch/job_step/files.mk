@@ -1,7 +1,5 @@
 # src/launch/job_step: the user's line under the site's launcher, and the seats of the members.
 liblaunch_la_SOURCES += \
-	src/launch/job_step/earlier_logs.c \
-	src/launch/job_step/earlier_logs.h \
 	src/launch/job_step/job_step.c \
 	src/launch/job_step/job_step.h \
 	src/launch/job_step/layout.c \

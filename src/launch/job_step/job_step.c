@@ -9,7 +9,6 @@
 #include "base/clock.h"
 #include "base/job_step.h"
 #include "launch/follow/event.h"
-#include "launch/job_step/earlier_logs.h"
 #include "launch/job_step/line_options.h"
 #include "launch/job_step/step_environment.h"
 #include "launch/job_step/step_start.h"
@@ -89,20 +88,8 @@ int job_step_open(struct job_step *step, struct error *error)
                : error_set(error, ONWARD_ERR_INPUT, "the task's record: expected a command");
 }
 
-/* A recipe looks after the standard output itself. */
-static void visit_logs(struct job_step *step, void (*visit)(struct task *task, int fd))
-{
-    if (!batch_now())
-        return;
-    visit(step->task, STDERR_FILENO);
-    if (!step_recipe_is_used(step))
-        visit(step->task, STDOUT_FILENO);
-}
-
 void job_step_close(struct job_step *step)
 {
-    if (step->start_count > 0 && strcmp(step->task->result->state, "complete") != 0)
-        visit_logs(step, earlier_logs_keep);
     step_recipe_close(step);
     step_record_clear(&step->record);
 }
@@ -212,8 +199,6 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
         return ONWARD_OK;
     for (uint32_t host = 0; host < places->count; host++)
         is_usable[host] = places->list[host].share > 0;
-    if (step->start_count == 0)
-        visit_logs(step, earlier_logs_look);
     bool has_loss = memcmp(is_usable, step->is_usable, sizeof is_usable) != 0;
     bool goes_on = step->start.launcher.pid > 0 && !has_lost_node(step, is_usable) &&
                    (step->wish == JOB_STEP_RESEAT || has_loss || step_recipe_is_used(step));

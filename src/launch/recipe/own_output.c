@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "launch/outputs/transcript.h"
 #include "launch/recipe/output_cut.h"
 #include "store/io/file.h"
 
@@ -68,6 +69,9 @@ int own_output_restore(const char *folder, bool *is_ours, struct error *error)
     struct copy_paths paths;
     struct stat other;
     int from;
+    find_paths(folder, &paths);
+    if (is_emptied || lstat(paths.link, &other) == 0)
+        transcript_leave_file();
     find_paths(folder, &paths);
     *is_ours = paths.is_file && is_emptied && paths.status.st_size == 0 &&
                (fstat(STDERR_FILENO, &other) != 0 || other.st_ino != paths.status.st_ino);

@@ -94,6 +94,12 @@ const char *slurm_ask_end_time(void)
     return text ? text : "";
 }
 
+double slurm_ask_submit_time_s(void)
+{
+    const char *text = ask_field("%V");
+    return text ? strtod(text, NULL) : 0;
+}
+
 int slurm_ask_hosts(struct hosts *hosts, struct error *error)
 {
     const char *text = ask_field("%N");

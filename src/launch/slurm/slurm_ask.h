@@ -20,6 +20,9 @@ const char *slurm_ask_state(void);
  * until the next call. */
 const char *slurm_ask_end_time(void);
 
+/* Returns the job's time of submission, which each requeue sets anew, or 0. */
+double slurm_ask_submit_time_s(void);
+
 /* Asks which nodes the job still has, since Slurm removes lost ones. The caller clears hosts. A
  * failure returns ONWARD_ERR_IO with Slurm's message. */
 int slurm_ask_hosts(struct hosts *hosts, struct error *error);

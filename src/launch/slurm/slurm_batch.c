@@ -40,6 +40,12 @@ static bool find_job(struct batch_job *job)
     return true;
 }
 
+static bool ends_for_good(void)
+{
+    const char *state = slurm_ask_state();
+    return state && !strcmp(state, "RUNNING") && slurm_find_preemption() == PREEMPTION_NONE;
+}
+
 static bool run_helper(int argc, char **argv, int *exit_code)
 {
     const char *word = argc > 1 ? argv[1] : "";
@@ -89,6 +95,8 @@ const struct batch_system slurm_batch = {.name = "Slurm",
                                          .end_time_s = slurm_end_time_s,
                                          .hosts = slurm_hosts,
                                          .check_job = slurm_check_job,
+                                         .requeue_time_s = slurm_ask_submit_time_s,
+                                         .ends_for_good = ends_for_good,
                                          .script_text = slurm_script_text,
                                          .warning_lead_s = slurm_warning_lead_s,
                                          .ends_with_host = slurm_ends_with_host,
