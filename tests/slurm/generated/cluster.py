@@ -89,7 +89,7 @@ class Run:
             if has_happened():
                 return self.note(f"{what}: {self.record}")
             if record.state in ENDS or time.monotonic() > deadline_s or int(record.restarts) > 9:
-                raise Fault(f"waited in vain for {what}: {record}")
+                raise Fault(f"{self.folder.name}: waited in vain for {what}: {record}")
             time.sleep(LOOK_S)
             if record.state == "PENDING" and record.restarts != self.hastened:  # as at_once of lib.sh
                 call(SLURM, "login", f"scontrol update JobId={self.id} TimeLimit=30 StartTime=now+1")

@@ -31,15 +31,17 @@ class Shape:
     directives: str
     steps: tuple[str, ...] = ("",)  # srun's options for the size of a line
     side_by_side: bool = False
+    has_fixed_nodes: bool = True  # Otherwise the script cannot know which nodes' disks a line sees.
 
 
 SHAPES = {  # with their weights
     Shape(1, 1, "-c 2", ("", "-n 1", "-N 1 -n 1 -c 2", "--exclusive -n 1")): 6,
     Shape(1, 2, "-n 2", ("", "-n 2", "--ntasks-per-node=2")): 2,
     Shape(2, 2, "--ntasks-per-node=1 -c 2", ("", "--nodes=$SLURM_NNODES --ntasks=2", "-m cyclic")): 4,
-    Shape(3, 2, "--ntasks-per-node=1 -c 2", ("-N 2 -n 2 -r 0", '-N 2 -n 2 -w "$two"')): 4,
+    Shape(3, 2, "--ntasks-per-node=1 -c 2", ('-N 2 -n 2 -w "$two"',)): 2,
+    Shape(3, 2, "--ntasks-per-node=1 -c 2", ("-N 2 -n 2 -r 0", "-N 2 -n 2"), has_fixed_nodes=False): 2,
     Shape(1, 1, "-n 2", ("--exact -n 1", "--exclusive -n 1", "--overlap -n 1"), True): 2,
-    Shape(2, 1, "-n 2 -c 2", ("-N 1 -n 1", "--exclusive -N 1 -n 1"), True): 2,
+    Shape(2, 1, "-n 2 -c 2", ("-N 1 -n 1", "--exclusive -N 1 -n 1"), True, has_fixed_nodes=False): 2,
 }
 DIRECTIVES = {  # with their shares
     "--open-mode=append": 0.7, "--no-kill": 0.4, "--requeue": 0.2, "--qos=scavenger": 0.3, "--exclusive": 0.1,
@@ -70,8 +72,6 @@ class Composer:
         self.shape = self.random.choices(list(SHAPES), list(SHAPES.values()))[0]
         self.requeues_itself = not self.shape.side_by_side and self.chance(0.1)
         self.has_gpus = self.chance(0.4)
-        # Only then does rank 0 see the disk of the script's node.
-        self.starts_here = self.shape.nodes == 1 or not self.shape.side_by_side
         self.top: list[str] = []
 
     def chance(self, share: float) -> bool:
@@ -95,7 +95,8 @@ class Composer:
 
     def stage_data(self) -> str:
         everywhere = "srun -N $SLURM_NNODES -n $SLURM_NNODES --ntasks-per-node=1"
-        where = {1: "", 2: everywhere, 3: self.pick(everywhere, 'srun -N 2 -n 2 -w "$two"')}[self.shape.nodes]
+        working = 'srun -N 2 -n 2 -w "$two"' if self.shape.has_fixed_nodes else everywhere
+        where = {1: "", 2: everywhere, 3: self.pick(everywhere, working)}[self.shape.nodes]
         command, data = self.random.choice([
             ("", "$home/data"),
             ("", "$home/data"),
@@ -161,7 +162,7 @@ class Composer:
         folder, launcher = line.folder, self.launcher()
         makers = [self.make_shared_folder] * 3
         if not self.requeues_itself:
-            makers += [self.make_dated_folder] + [self.make_local_folder] * 2 * self.starts_here
+            makers += [self.make_dated_folder] + [self.make_local_folder] * 2 * self.shape.has_fixed_nodes
         make_folder = self.random.choice(makers)
         make_folder(line)
         on_all_nodes = make_folder != self.make_local_folder or self.shape.nodes == 1
