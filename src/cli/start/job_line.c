@@ -151,12 +151,14 @@ static bool weigh(struct search *search, json_t *entry, struct candidate *candid
     struct rundir *rundir = job_book_open_task(entry, &candidate->is_complete);
     if (rundir && (is_earlier || is_same))
         candidate->words = line_entry_match(entry, search->own, &difference);
-    if (rundir && is_earlier && !candidate->words && !candidate->is_complete)
+    bool is_last_resort = rundir && is_earlier && !candidate->words && !candidate->is_complete;
+    if (is_last_resort && !(candidate->words = line_entry_match_counted(entry, search->own)))
         note_unfinished(search, entry, text);
     candidate->has_other_inputs = candidate->words && has_other_inputs(search, candidate, rundir);
     rundir_close(rundir);
     candidate->distance = line_entry_count_variables(entry, search->own, NULL) +
-                          (candidate->has_other_inputs ? MOST_TASKS : 0);
+                          (candidate->has_other_inputs ? MOST_TASKS : 0) +
+                          (is_last_resort ? 2 * MOST_TASKS : 0);
     /* The job that owns an unfinished task is refused later, unless --if-changed says otherwise. */
     bool is_own = !strcmp(event_text(entry, "job"), event_text(search->own, "job"));
     bool may_differ = !candidate->is_complete && (is_own || search->options->inputs.if_changed);

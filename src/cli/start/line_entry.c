@@ -13,6 +13,7 @@
 #include "launch/batch/line_match.h"
 #include "launch/follow/event.h"
 #include "launch/mpirun/environment.h"
+#include "launch/outputs/folder_names.h"
 #include "launch/programs/python_use.h"
 #include "launch/slurm/end_time.h"
 #include "store/rundir/run_file.h"
@@ -161,9 +162,15 @@ static bool is_gone(const char *was, const char *is)
     return false;
 }
 
+static bool is_counted(const struct line_origins *origins, const char *was, const char *is)
+{
+    return folder_names_are_successive(was, (double)origins->was.begin_s, is,
+                                       (double)origins->is.begin_s);
+}
+
 static struct line_origins read_origins(const json_t *was, const json_t *is)
 {
-    return (struct line_origins){read_origin(was), read_origin(is), is_gone};
+    return (struct line_origins){read_origin(was), read_origin(is), is_gone, NULL};
 }
 
 static void clear_origins(struct line_origins *origins)
@@ -191,10 +198,11 @@ static const char *name_word(const json_t *words, size_t at)
     return before;
 }
 
-json_t *line_entry_match(const json_t *was, const json_t *is, struct words *difference)
+static json_t *match(const json_t *was, const json_t *is, bool may_count, struct words *difference)
 {
     const json_t *old = json_object_get(was, "words"), *new = json_object_get(is, "words");
     struct line_origins origins = read_origins(was, is);
+    origins.is_counted = may_count ? is_counted : NULL;
     json_t *words = json_array();
     bool matches = !strcmp(event_text(was, "kind"), event_text(is, "kind"));
     if (!matches && difference)
@@ -215,6 +223,16 @@ json_t *line_entry_match(const json_t *was, const json_t *is, struct words *diff
         return words;
     json_decref(words);
     return NULL;
+}
+
+json_t *line_entry_match(const json_t *was, const json_t *is, struct words *difference)
+{
+    return match(was, is, false, difference);
+}
+
+json_t *line_entry_match_counted(const json_t *was, const json_t *is)
+{
+    return line_entry_count_variables(was, is, NULL) == 0 ? match(was, is, true, NULL) : NULL;
 }
 
 json_t *line_entry_move(const json_t *was, const json_t *is)

@@ -22,6 +22,9 @@ json_t *line_entry_recall(const char *base, const char *task);
 /* Returns the words for the ranks as a new array, or NULL if the lines differ. In that case the
  * first difference is added to `difference`, which may be NULL. */
 json_t *line_entry_match(const json_t *was, const json_t *is, struct words *difference);
+/* The same, but a folder may have the next free number, as runs/2 after runs/1. The turns of a loop
+ * differ so too, so no variable may differ. */
+json_t *line_entry_match_counted(const json_t *was, const json_t *is);
 /* Returns the old words with the new nodes, as a new array. */
 json_t *line_entry_move(const json_t *was, const json_t *is);
 /* Counts the variables that differ, and names them in `names`, which may be NULL. */

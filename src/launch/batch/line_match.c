@@ -198,13 +198,29 @@ static unsigned kind_by_name(const char *name, const char *was, const char *is)
     return contains_any(name, labels) && (strlen(was) > 2 || strlen(is) > 2) ? KIND_LABEL : 0;
 }
 
+static bool has_one_higher_number(const char *was, const char *is)
+{
+    size_t same = 0;
+    char *old_rest, *new_rest;
+    while (was[same] && was[same] == is[same])
+        same++;
+    while (same > 0 && is_digit(was[same - 1]))
+        same--;
+    return is_digit(was[same]) && is_digit(is[same]) &&
+           strtoull(was + same, &old_rest, 10) < strtoull(is + same, &new_rest, 10) &&
+           !strcmp(old_rest, new_rest);
+}
+
 /* Returns the field for the ranks, or NULL. */
 static const char *match_field(const struct line_origins *origins, const char *name,
                                const char *was, const char *is)
 {
     struct field_match match = {origins, was, 0, kind_by_name(name, was, is)};
-    if (!match.kinds && !match_parts(&match, was, is))
-        return NULL;
+    if (!match.kinds && !match_parts(&match, was, is)) {
+        bool may_be_counted = origins->is_counted && strlen(is) >= LEAST_LABEL_BYTES &&
+                              has_one_higher_number(was, is);
+        return may_be_counted && origins->is_counted(origins, was, is) ? was : NULL;
+    }
     return match.kinds & KIND_LABEL && !(origins->is_gone && origins->is_gone(was, is)) ? was : is;
 }
 

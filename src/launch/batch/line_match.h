@@ -29,6 +29,9 @@ struct line_origins {
     /* Returns whether an old path has ended with its job, as a node's scratch folder does. The
      * ranks then get the new path. May be NULL. */
     bool (*is_gone)(const char *was, const char *is);
+    /* Returns whether the script has taken the next free number for a folder, which makes that
+     * number a label. It is asked about fields that differ in one rising number. May be NULL. */
+    bool (*is_counted)(const struct line_origins *origins, const char *was, const char *is);
 };
 
 /* Returns the word for the ranks, which the caller frees. Returns NULL if the words differ in a

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <ftw.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -155,6 +156,21 @@ static bool is_older(const char *path, double begin_s)
 {
     struct timespec birth;
     return file_read_birth(path, &birth) && (double)(birth.tv_sec + CLOCK_SKEW_S) < begin_s;
+}
+
+static int has_data(const char *path, const struct stat *status, int kind, struct FTW *place)
+{
+    (void)path, (void)place;
+    return kind != FTW_D && (kind != FTW_F || status->st_size > 0);
+}
+
+bool folder_names_are_successive(const char *was, double was_begin_s, const char *is,
+                                 double is_begin_s)
+{
+    char old[PATH_MAX];
+    return realpath(was, old) && is_directory(old) && !is_older(old, was_begin_s) &&
+           is_directory(is) && !is_older(is, is_begin_s) &&
+           nftw(is, has_data, MOST_DEPTH, FTW_PHYS) == 0;
 }
 
 /* Returns false for a folder that other jobs may use too. Each name in between leads to the first

@@ -19,6 +19,7 @@ static void set_up(void)
     tzset();
     origins = (struct line_origins){{"41", "gpu-[1,12]", {NULL, 0}, FIRST_S, FIRST_S + HOUR_S},
                                     {"57", "gpu-[7-8]", {NULL, 0}, SECOND_S, SECOND_S + HOUR_S},
+                                    NULL,
                                     NULL};
     ck_assert(!hosts_parse_list(origins.was.node_list, "", &origins.was.nodes, NULL));
     ck_assert(!hosts_parse_list(origins.is.node_list, "", &origins.is.nodes, NULL));
