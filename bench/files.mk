@@ -90,3 +90,8 @@ EXTRA_DIST += bench/scripts.py bench/scripts_train.py bench/large.py bench/large
 bench-job-steps: all
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/job-steps
 EXTRA_DIST += bench/job-steps
+
+# What keeping a job's outputs adds to a stop; see doc/developers/outputs.md.
+bench-job-outputs: all
+	@bash $(srcdir)/bench/job-outputs .
+EXTRA_DIST += bench/job-outputs bench/outputs.c
