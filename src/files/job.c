@@ -134,6 +134,11 @@ bool job_is_by_script(struct timespec time, uint64_t host)
     return late_ns >= job->begin_ns || (late_ns >= job->ended_ns && at_ns <= job->left_ns);
 }
 
+bool job_may_have_lost_node(void)
+{
+    return files.job.ended_ns < 0 || files.job.ended_ns == files.job.begin_ns;
+}
+
 int job_find_node(const char *name, size_t length)
 {
     int index = 0;

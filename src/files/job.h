@@ -27,6 +27,9 @@ int64_t job_time_ns(struct timespec time, uint64_t host);
 /* Returns whether the job script, or a command of the job step, has made a change at that time. */
 bool job_is_by_script(struct timespec time, uint64_t host);
 
+/* Returns whether this start follows a failure within the allocation, or the launcher's death. */
+bool job_may_have_lost_node(void);
+
 /* Returns the index of the node whose name has these bytes, or -1. */
 int job_find_node(const char *name, size_t length);
 /* Notes the node on which this rank has begun. The script looks there for the rank's outputs. */

@@ -201,6 +201,10 @@ static void add_listed(struct line *line, const char *path, const struct output 
     bool is_intact = exists && files.job.ended_ns < 0 && now.st_ino == output->inode &&
                      now.st_size >= (has_copy ? copied.st_size : output->size);
     line->has_unseen |= !exists && output->rank != LAUNCHER_RANK && *output->link == '-';
+    if (exists && !call->is_complete && *output->link != '-' && now.st_nlink > 1 &&
+        now.st_ino == output->inode && now.st_size == output->size &&
+        time_ns(now.st_mtim) == output->modified_ns)
+        return; /* A stop has little time, and most outputs are as they were kept. */
     if (call->action == LINE_LINK ? is_same
         : call->action == LINE_KEEP
             ? !output->host

@@ -430,7 +430,7 @@ static int undo_job_script(const struct rollback *rollback)
         code = mirror_restore(&index.outputs);
     table_clear(&index.outputs);
     /* The task has begun outside of a job, or under a release without the mirror. */
-    for (size_t i = 0; !rollback->leaders && i < rollback->history.count; i++) {
+    for (size_t i = 0; !index.has_ranks && i < rollback->history.count; i++) {
         const struct entry *entry = &rollback->history.at[i];
         if (!entry_changes_file(entry->head.kind) || !is_own(rollback, entry))
             continue;

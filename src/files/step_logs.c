@@ -3,13 +3,17 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/stream_files.h"
 #include "files/job.h"
 #include "files/mirror.h"
 
+enum { MOST_LOOKS = 200, LOOK_NS = 5000000 };
+
 struct log {
+    int pipe;        /* to a tee that writes the log on this node's own disk, or 0 */
     bool is_emptied; /* by the line, each time that it starts */
     bool is_marked;
 };
@@ -24,7 +28,7 @@ static bool name_marks(const char *path, char *by_name, char *by_inode)
            path_format(by_inode, "%s.%llu", by_name, (unsigned long long)status.st_ino);
 }
 
-static void add_log(const struct stream_file *file, bool restores)
+static void add_log(const struct stream_file *file, int fd, bool restores)
 {
     char by_name[PATH_MAX], by_inode[PATH_MAX];
     struct log *log = files_follow(file->path) && name_marks(file->path, by_name, by_inode)
@@ -32,6 +36,7 @@ static void add_log(const struct stream_file *file, bool restores)
                           : NULL;
     if (!log)
         return;
+    log->pipe = file->pid != files.pid && entry_host(file->path) ? fd : 0;
     log->is_emptied = !file->appends || path_exists(by_name);
     /* The task begins anew, and prints all lines again. */
     if (!restores && !*files.candidate && unlink(by_inode) == 0 && truncate(file->path, 0) != 0)
@@ -46,10 +51,20 @@ void step_logs_begin(bool restores)
     for (int fd = STDOUT_FILENO; files.job.step_ns > 0 && fd <= STDERR_FILENO; fd++) {
         stream_files_find(fd, &found);
         for (int i = 0; i < found.count; i++)
-            add_log(&found.at[i], restores);
+            add_log(&found.at[i], fd, restores);
     }
     if (restores)
         step_logs_note();
+}
+
+/* The copy is all that is left of the log if the node is lost. */
+static void await_tee(int pipe)
+{
+    struct stat status;
+    for (int look = 0, left = 1; left > 0 && look < MOST_LOOKS && fstat(pipe, &status) == 0 &&
+                                 S_ISFIFO(status.st_mode) && ioctl(pipe, FIONREAD, &left) == 0;
+         look++)
+        nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
 }
 
 void step_logs_note(void)
@@ -63,6 +78,8 @@ void step_logs_note(void)
               (symlink(".", by_inode) == 0 || errno == EEXIST)))
             files_warn(row->path, "is emptied by each restart: %s", strerror(errno));
         log->is_marked = true;
+        if (log->pipe)
+            await_tee(log->pipe);
         mirror_add(row->path, OUTPUT_LOG | (log->is_emptied ? 0 : OUTPUT_APPENDED));
     }
 }

@@ -133,6 +133,7 @@ void phases_end_save(const void **record, size_t *size)
 {
     check(drilled_end_save(member_step(), &phases.error));
     check(outputs_note(member_step(), record, size, &phases.error));
+    repeated_output_note(member_step());
     outputs_warn();
 }
 

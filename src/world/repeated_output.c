@@ -10,11 +10,14 @@
 
 #include "base/stream_files.h"
 #include "files/job.h"
+#include "files/journal.h"
 #include "world/libraries.h"
 
 enum { STREAMS = 2, TAIL_BYTES = 1 << 20, LAST_WORDS_BYTES = 4096 };
 
 struct stream {
+    char own_log[PATH_MAX]; /* its log on this node's own disk, or "" */
+    off_t unlogged;         /* where the lines behind the newest note begin in `muted` */
     int real, muted;
     off_t held;  /* where the interrupted step's lines begin in `muted` */
     char *shown; /* the end of the log, or NULL */
@@ -24,8 +27,9 @@ static struct {
     enum { SHOWN, MUTED, HELD } state;
     struct mark {
         int64_t step;
-        int64_t is_stopped; /* No line of a later step has been shown. */
-    } * mark;               /* in a mapped file; NULL outside of a job */
+        int64_t is_stopped;                       /* No line of a later step has been shown. */
+        int64_t noted_step, noted_sizes[STREAMS]; /* of the own logs, as the mirror has them */
+    } * mark;                                     /* in a mapped file; NULL outside of a job */
     struct stream streams[STREAMS];
 } output;
 
@@ -39,12 +43,10 @@ static char *read_text(int fd, off_t from, off_t to)
     return text;
 }
 
-static char *read_shown(int fd)
+static char *read_shown(const struct stream_files *found, int fd)
 {
-    static struct stream_files found;
     char path[PATH_MAX];
-    stream_files_find(fd, &found);
-    int log = found.count > 0 ? open(found.at[0].path, O_RDONLY | O_CLOEXEC) : -1;
+    int log = found->count > 0 ? open(found->at[0].path, O_RDONLY | O_CLOEXEC) : -1;
     for (; log < 0 && fd >= STDOUT_FILENO && job_path(path, JOB_FILES_TRANSCRIPT, fd); fd--)
         log = open(path, O_RDONLY | O_CLOEXEC);
     if (log < 0)
@@ -67,7 +69,7 @@ static struct mark *map_mark(bool restores)
     bool is_valid = restores && fstat(fd, &own) == 0 && own.st_size == sizeof(struct mark) &&
                     !(path_join(path, files.run, "/rewound.json") && stat(path, &rewound) == 0 &&
                       time_ns(rewound.st_mtim) > time_ns(own.st_mtim));
-    void *mark = is_valid || write_all(fd, &(struct mark){0, true}, sizeof(struct mark))
+    void *mark = is_valid || write_all(fd, &(struct mark){.is_stopped = true}, sizeof(struct mark))
                      ? mmap(NULL, sizeof(struct mark), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0)
                      : MAP_FAILED;
     close(fd);
@@ -77,7 +79,7 @@ static struct mark *map_mark(bool restores)
 static bool open_stream(struct stream *stream, int fd)
 {
     char path[PATH_MAX];
-    stream->shown = read_shown(fd);
+    stream->held = -1;
     return path_format(path, "%s/logs/rank-%d.repeated%s", files.run, files.rank,
                        fd == STDERR_FILENO ? "-errors" : "") &&
            (stream->muted = open(path, O_RDWR | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600)) >=
@@ -92,6 +94,14 @@ void repeated_output_begin(bool restores)
         return;
     files_lock();
     output.mark = map_mark(restores);
+    for (int i = 0; output.mark && i < STREAMS; i++) {
+        static struct stream_files found;
+        stream_files_find(STDOUT_FILENO + i, &found);
+        output.streams[i].shown = restores ? read_shown(&found, STDOUT_FILENO + i) : NULL;
+        for (int k = 0; k < found.count; k++)
+            if (entry_host(found.at[k].path))
+                path_join(output.streams[i].own_log, found.at[k].path, "");
+    }
     if (output.mark && restores && open_stream(&output.streams[0], STDOUT_FILENO) &&
         open_stream(&output.streams[1], STDERR_FILENO))
         output.state = MUTED;
@@ -130,14 +140,19 @@ static off_t skip_shown(const struct stream *stream)
     return offset;
 }
 
+static void pour(const struct stream *stream, off_t from, int to)
+{
+    char piece[BUFSIZ];
+    for (ssize_t count; (count = pread(stream->muted, piece, sizeof piece, from)) > 0 &&
+                        write_all(to, piece, (size_t)count);)
+        from += count;
+}
+
 /* A program may have sent its stream to a file of its own meanwhile. */
 static void unmute(struct stream *stream, int fd, off_t from)
 {
-    char piece[BUFSIZ];
     struct stat now, muted;
-    for (ssize_t count; (count = pread(stream->muted, piece, sizeof piece, from)) > 0 &&
-                        write_all(stream->real, piece, (size_t)count);)
-        from += count;
+    pour(stream, from, stream->real);
     if (fstat(fd, &now) == 0 && fstat(stream->muted, &muted) == 0 && now.st_ino == muted.st_ino &&
         now.st_dev == muted.st_dev)
         dup2(stream->real, fd);
@@ -164,22 +179,61 @@ static void show(void)
     output.state = SHOWN;
 }
 
+static int64_t measure_own_log(const struct stream *stream)
+{
+    struct stat status;
+    return *stream->own_log && stat(stream->own_log, &status) == 0 ? status.st_size : -1;
+}
+
+/* A log that was lost with its node has come back as it was at the newest note. */
+static void fill_own_logs(void)
+{
+    bool lacks_lines[STREAMS];
+    files_lock();
+    for (int i = 0; i < STREAMS; i++)
+        lacks_lines[i] = measure_own_log(&output.streams[i]) == output.mark->noted_sizes[i];
+    for (int i = 0; i < STREAMS; i++) {
+        int log =
+            lacks_lines[i] ? open(output.streams[i].own_log, O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
+        if (log >= 0) {
+            pour(&output.streams[i], output.streams[i].unlogged, log);
+            close(log);
+        }
+    }
+    files_unlock();
+}
+
+void repeated_output_note(int64_t step)
+{
+    if (!output.mark || output.state == MUTED)
+        return;
+    output.mark->noted_step = step;
+    for (int i = 0; i < STREAMS; i++)
+        output.mark->noted_sizes[i] = measure_own_log(&output.streams[i]);
+}
+
 /* After a stop no step was interrupted, so the next one is not held back. */
 void repeated_output_pass(int64_t step)
 {
-    if (!output.mark || (output.state == MUTED && step < output.mark->step))
+    if (!output.mark)
         return;
+    libraries_flush_output();
     if (output.state == MUTED) {
-        libraries_flush();
-        for (int i = 0; i < STREAMS; i++)
-            output.streams[i].held = lseek(output.streams[i].muted, 0, SEEK_END);
+        for (struct stream *stream = output.streams; stream < output.streams + STREAMS; stream++) {
+            bool is_logged = step <= output.mark->noted_step || stream->held < 0;
+            stream->held = lseek(stream->muted, 0, SEEK_END);
+            stream->unlogged = is_logged ? stream->held : stream->unlogged;
+        }
+        if (step < output.mark->step)
+            return;
+        fill_own_logs();
         output.state = HELD;
         if (!output.mark->is_stopped)
             return;
     }
-    libraries_flush_output();
     show();
-    *output.mark = (struct mark){step, false};
+    output.mark->step = step;
+    output.mark->is_stopped = false;
 }
 
 void repeated_output_stop(void)

@@ -12,6 +12,8 @@
 void repeated_output_begin(bool restores);
 /* The program has reached its block, with so many complete steps. */
 void repeated_output_pass(int64_t step);
+/* The files have been noted at this step. */
+void repeated_output_note(int64_t step);
 /* The task stops at this block. */
 void repeated_output_stop(void);
 /* The program ends. If it does so in a repeated step, its last lines are shown, as they may tell

@@ -41,6 +41,5 @@ for round in $(seq "${ROUNDS:-1}"); do
 done
 job_ends 300 "$job" COMPLETED 0:0
 [ "$(grep '^2 ranks, ' "$work/block.log")" = "$right" ] || fail "the program has not printed $right"
-grep -q 'block.log has been emptied' "$work/block.log" && grep -q 'was lost with rank' "$work"/block/logs/until-*.block.log ||
-    fail "the log of the first allocation is gone"
+[ "$(grep -c 'was lost with rank' "$work/block.log")" = 1 ] || fail "the log of the first allocation is gone"
 nothing_runs

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/job_step.h"
 #include "base/match.h"
 #include "base/process/captured_command.h"
 #include "base/process/child.h"
@@ -29,6 +30,7 @@
 #include "launch/recipe/recipe_run.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/inputs/inputs.h"
+#include "store/rundir/run_file.h"
 #include "store/rundir/rundir_completion.h"
 
 enum { KEEP_PAUSE_FACTOR = 100 };
@@ -346,12 +348,26 @@ _Noreturn static void keep_while_running(void)
     }
 }
 
+/* The lines of a job step pass through the script's node. A first rank on another node has gone on
+ * printing after that node was lost. */
+static bool may_lack_lines(void)
+{
+    json_t *layout = run_file_load(outputs.run, JOB_STEP_FOLDER "/layout.json");
+    const char *first = json_string_value(json_array_get(json_object_get(layout, "nodes"), 0));
+    bool may_lack =
+        first && !(begins_with(list_nodes(), first) && list_nodes()[strlen(first)] == ',');
+    json_decref(layout);
+    return may_lack;
+}
+
 void job_outputs_run(void)
 {
     if (outputs.rundir && child_fork(&outputs.keeper) == 0)
         keep_while_running();
     if (outputs.rundir && outputs.has_transcript)
         transcript_begin(outputs.run, batch_job() ? batch_job() : "", outputs.is_successor);
+    if (outputs.rundir && outputs.has_transcript && outputs.is_successor && may_lack_lines())
+        transcript_name_gap();
 }
 
 /* ---- the end ---- */

@@ -68,6 +68,7 @@ static const struct argp gc_argp = {
     .options = table,
     .parser = parse_gc,
     .doc = "Removes what no task needs any more: of complete tasks all checkpoints but the newest, "
+           "and the outputs kept for a requeue; "
            "and copies in the memory of this host whose task is complete or was removed. Lists it "
            "first, and asks.",
 };

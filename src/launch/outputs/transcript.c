@@ -417,6 +417,14 @@ void transcript_begin(const char *run, const char *job, bool is_successor)
         say("warning: the line's output is not kept for the next allocation: %s", strerror(errno));
 }
 
+void transcript_name_gap(void)
+{
+    for (int i = 0; i < streams[0].files.count; i++)
+        say("warning: %.400s may lack lines that were printed just after the job script's node was "
+            "lost",
+            streams[0].files.at[i].path);
+}
+
 static void end_relay(struct stream *stream)
 {
     struct pollfd socket = {.fd = stream->relay.input, .events = POLLIN};
