@@ -54,7 +54,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/spawn.md \
 	doc/developers/sum.md \
 	doc/developers/supervisor-states.svg \
-	doc/developers/supervisor.md doc/developers/takeover.md doc/developers/jobs.md \
+	doc/developers/supervisor.md doc/developers/takeover.md doc/developers/jobs.md doc/developers/outputs.md \
 	doc/developers/world.md \
 	doc/users/admin.md \
 	doc/users/adopt.md \
@@ -83,7 +83,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/sharded.md \
 	doc/users/slurm.md \
 	doc/users/recipes.md \
-	doc/users/srun.md \
+	doc/users/srun.md doc/users/job-files.md \
 	doc/users/start.md \
 	doc/users/support.md \
 	doc/users/torchrun.md \
