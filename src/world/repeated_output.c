@@ -30,6 +30,8 @@ static struct {
         int64_t is_stopped;                       /* No line of a later step has been shown. */
         int64_t noted_step, noted_sizes[STREAMS]; /* of the own logs, as the mirror has them */
     } * mark;                                     /* in a mapped file; NULL outside of a job */
+    /* Without a state the program may compute something else, so all its lines are compared. */
+    bool begins_anew;
     struct stream streams[STREAMS];
 } output;
 
@@ -58,7 +60,7 @@ static char *read_shown(const struct stream_files *found, int fd)
 }
 
 /* After `onward resume --from` the user expects to see the steps again. */
-static struct mark *map_mark(bool restores)
+static struct mark *map_mark(void)
 {
     char path[PATH_MAX];
     struct stat own, rewound;
@@ -66,7 +68,7 @@ static struct mark *map_mark(bool restores)
                                                     : -1;
     if (fd < 0)
         return NULL;
-    bool is_valid = restores && fstat(fd, &own) == 0 && own.st_size == sizeof(struct mark) &&
+    bool is_valid = fstat(fd, &own) == 0 && own.st_size == sizeof(struct mark) &&
                     !(path_join(path, files.run, "/rewound.json") && stat(path, &rewound) == 0 &&
                       time_ns(rewound.st_mtim) > time_ns(own.st_mtim));
     void *mark = is_valid || write_all(fd, &(struct mark){.is_stopped = true}, sizeof(struct mark))
@@ -79,7 +81,7 @@ static struct mark *map_mark(bool restores)
 static bool open_stream(struct stream *stream, int fd)
 {
     char path[PATH_MAX];
-    stream->held = -1;
+    stream->held = output.begins_anew ? 0 : -1;
     return path_format(path, "%s/logs/rank-%d.repeated%s", files.run, files.rank,
                        fd == STDERR_FILENO ? "-errors" : "") &&
            (stream->muted = open(path, O_RDWR | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600)) >=
@@ -93,7 +95,9 @@ void repeated_output_begin(bool restores)
     if (!files.job.is_on)
         return;
     files_lock();
-    output.mark = map_mark(restores);
+    output.mark = map_mark();
+    output.begins_anew = !restores && output.mark && output.mark->step > 0;
+    restores |= output.begins_anew;
     for (int i = 0; output.mark && i < STREAMS; i++) {
         static struct stream_files found;
         stream_files_find(STDOUT_FILENO + i, &found);
@@ -127,7 +131,7 @@ static const char *find_anchor(const struct stream *stream)
  * srun's labels may stand between those that it had. */
 static off_t skip_shown(const struct stream *stream)
 {
-    char *held = stream->shown && !output.mark->is_stopped
+    char *held = stream->shown && (!output.mark->is_stopped || output.begins_anew)
                      ? read_text(stream->muted, stream->held, stream->held + TAIL_BYTES)
                      : NULL;
     const char *line = held, *shown = held ? find_anchor(stream) : NULL;
@@ -171,9 +175,9 @@ static void show(void)
         struct stream *stream = &output.streams[i];
         off_t last = lseek(stream->muted, 0, SEEK_END) - LAST_WORDS_BYTES;
         unmute(stream, STDOUT_FILENO + i,
-               output.state == HELD ? skip_shown(stream)
-               : last > 0           ? last
-                                    : 0);
+               output.state == HELD || output.begins_anew ? skip_shown(stream)
+               : last > 0                                 ? last
+                                                          : 0);
     }
     files_unlock();
     output.state = SHOWN;
@@ -221,12 +225,13 @@ void repeated_output_pass(int64_t step)
     if (output.state == MUTED) {
         for (struct stream *stream = output.streams; stream < output.streams + STREAMS; stream++) {
             bool is_logged = step <= output.mark->noted_step || stream->held < 0;
-            stream->held = lseek(stream->muted, 0, SEEK_END);
+            stream->held = output.begins_anew ? 0 : lseek(stream->muted, 0, SEEK_END);
             stream->unlogged = is_logged ? stream->held : stream->unlogged;
         }
         if (step < output.mark->step)
             return;
-        fill_own_logs();
+        if (!output.begins_anew)
+            fill_own_logs();
         output.state = HELD;
         if (!output.mark->is_stopped)
             return;

@@ -284,10 +284,12 @@ static int begin(const struct task_record *record, struct error *error)
         if (symlink(book, path) != 0 && errno != EPERM && errno != EOPNOTSUPP)
             return error_set_errno(error, ONWARD_ERR_IO, errno, "%.500s", path);
     }
-    if (outputs.has_transcript &&
-        (call->is_complete || has_recipe(outputs.run) || has_checkpoint(record->task) ||
-         (record->plain.restart_file && *record->plain.restart_file)))
-        transcript_replay(outputs.run, batch_job());
+    bool goes_on = call->is_complete || has_recipe(outputs.run) || has_checkpoint(record->task) ||
+                   (record->plain.restart_file && *record->plain.restart_file);
+    /* A program with the block leaves out the lines that a log has, also if it begins anew. */
+    bool has_block = access(line_files_path(path, outputs.run, "shown.0"), F_OK) == 0;
+    if (outputs.has_transcript && (goes_on || has_block))
+        transcript_replay(outputs.run, batch_job(), goes_on);
     else if (outputs.has_transcript)
         transcript_forget(outputs.run);
     if (!start_is_world(record))
