@@ -108,6 +108,28 @@ END
     is_right "$1b" 2
 }
 
+# The script's node dies. Other nodes take both lines over, and the script's last command runs once.
+headless() {
+    submit "$1" -N 3 --ntasks-per-node=1 -c 2 --no-kill --open-mode=append <<END
+for node in 0 1; do onward srun --task $1\$node -N 1 -n 1 -r \$node ./count $1\$node & done
+wait
+echo last >>$1.trace
+END
+    counts_on "${1}0"
+    counts_on "${1}1"
+    await_event 60 "${1}0" checkpoint
+    "$lab" crash n0
+    counts_on "${1}0"
+    counts_on "${1}1"
+    replace n0
+    rm slow
+    at_once "$job"
+    job_ends 200 "$job" COMPLETED 0:0
+    [ "$(cat "$1.trace")" = last ] || fail "the last command: $(cat "$1.trace")"
+    is_right "${1}0" 1
+    is_right "${1}1" 1
+}
+
 # A small step that is alone gets the script's node, as without onward.
 alone() {
     submit "$1" -N 3 <<END
@@ -117,4 +139,4 @@ END
     [ "$(xargs <"$1.nodes")" = 'n0 n0 n0' ] || fail "the lines ran on $(xargs <"$1.nodes")"
 }
 
-each_case alone gpus spare waits requeues shared
+each_case alone gpus spare waits requeues shared headless
