@@ -92,7 +92,7 @@ END
 
 # Two lines share both of their nodes, and both move to the spare.
 shared() {
-    submit "$1" -N 3 --ntasks-per-node=2 --gpus-per-node=2 <<END
+    submit "$1" -N 3 --ntasks-per-node=2 --gpus-per-node=2 --no-kill <<END
 for line in a b; do onward srun --task $1\$line --exact -N 2 -n 2 --gpus-per-node=1 ./count $1\$line & done
 wait
 END
@@ -110,8 +110,9 @@ END
 
 # The script's node dies. Other nodes take both lines over, and the script's last command runs once.
 headless() {
+    touch slow0 slow1
     submit "$1" -N 3 --ntasks-per-node=1 -c 2 --no-kill --open-mode=append <<END
-for node in 0 1; do onward srun --task $1\$node -N 1 -n 1 -r \$node ./count $1\$node & done
+for node in 0 1; do SLOW=slow\$node onward srun --task $1\$node -N 1 -n 1 -r \$node ./count $1\$node & done
 wait
 echo last >>$1.trace
 END
@@ -122,7 +123,11 @@ END
     counts_on "${1}0"
     counts_on "${1}1"
     replace n0
-    rm slow
+    rm slow0
+    await_event 120 "${1}0" complete
+    for _ in 1 2 3 4; do counts_on "${1}1"; done
+    [ "$(record "$job" Restarts)" = 0 ] || fail "the first line's end has ended the second one"
+    rm slow1
     at_once "$job"
     job_ends 200 "$job" COMPLETED 0:0
     [ "$(cat "$1.trace")" = last ] || fail "the last command: $(cat "$1.trace")"

@@ -14,7 +14,7 @@ start_tallies() {
     for ranks in 1 2 3; do UCX_TLS=self,sm "$MPICH/mpiexec.hydra" -n $ranks ./tally right.$ranks slow </dev/null; done
     cat >count <<'END'
 #!/bin/sh
-UCX_TLS=self,tcp exec ./tally "$1.steps" slow $2
+UCX_TLS=self,tcp exec ./tally "$1.steps" "${SLOW:-slow}" $2
 END
     chmod +x count
 }

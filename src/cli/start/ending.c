@@ -306,8 +306,10 @@ int ending_leave_job(const struct launch_options *options, const struct successi
     if (!is_fenced)
         follower_tell_exit(rundir, exit_code);
     bool has_lost_script = batch && succession->won.term > 0 && !(result && result->follows_kill);
-    if (has_lost_script && !is_fenced && !follower_has_heard(rundir))
+    if (has_lost_script && !is_fenced && !follower_has_heard(rundir)) {
+        next_job_await_others(rundir);
         batch->end_job(exit_code == 0);
+    }
     return exit_code;
 }
 

@@ -2,6 +2,7 @@
 #include "cli/start/next_job.h"
 
 #include <fcntl.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -24,9 +25,11 @@ enum { MOST_FILES = 10000, MOST_DEPTH = 2 };
 
 static const char budget_file[] = "requeues.json";
 /* A task that has less time before the warning would only start and stop. */
-static const double least_run_s = 20, others_limit_s = 120, kill_limit_s = 30, look_s = 0.1;
+static const double least_run_s = 20, others_limit_s = 120, kill_limit_s = 30, look_s = 0.1,
+                    patient_look_s = 5;
 
 static const struct job_line *line;
+static struct job_book book; /* the line's, also after a takeover */
 static double begin_s;
 static bool ends_script;
 
@@ -52,6 +55,9 @@ void next_job_prepare(struct launch_options *options, struct task_record *record
     struct supervise_settings *settings = &options->supervise;
     struct batch_job job;
     line = own_line;
+    book = line->book;
+    if (getenv(SUCCESSOR_VARIABLE))
+        job_book_rejoin(&book);
     if (!batch || !batch->find_job(&job))
         return;
     begin_s = clock_since_1970_s();
@@ -169,17 +175,18 @@ static bool runs(struct rundir *rundir)
     if (rundir_is_owned(rundir, &is_owned, NULL) != ONWARD_OK || !is_owned)
         return false;
     json_t *stored = run_file_load(rundir_path(rundir), budget_file);
-    bool has_ended = !strcmp(event_text(stored, "allocation"), line->book.allocation);
+    bool has_ended = !strcmp(event_text(stored, "allocation"), book.allocation);
     json_decref(stored);
     return !has_ended;
 }
 
-/* The end of the job would leave parallel lines no time to save. */
-static void stop_other_lines(const struct job_book *book, const struct rundir *own)
+/* The end of the job would leave parallel lines no time to save. Unless this call `stops` them,
+ * only the job's time limit bounds the wait. */
+static void await_other_lines(const struct rundir *own, bool stops)
 {
-    json_t *entries = job_book_list(book);
-    double end_s = clock_now_s() + others_limit_s;
-    for (int has_asked = 0; has_asked < 2; has_asked++)
+    json_t *entries = job_book_list(&book);
+    double end_s = stops ? clock_now_s() + others_limit_s : INFINITY;
+    for (int has_asked = !stops; has_asked < 2; has_asked++)
         for (size_t i = 0; i < json_array_size(entries); i++) {
             struct run_request stop = {.request = "stop", .by = RUNDIR_BY_FORMER_LAUNCHER};
             struct rundir *other = job_book_open_task(json_array_get(entries, i), &(bool){false});
@@ -187,7 +194,7 @@ static void stop_other_lines(const struct job_book *book, const struct rundir *o
             if (is_other && !has_asked && runs(other))
                 rundir_put_request(other, &stop, NULL); /* The wait has its bound. */
             while (is_other && has_asked && runs(other) && clock_now_s() < end_s)
-                sleep_s(look_s);
+                sleep_s(stops ? look_s : patient_look_s);
             rundir_close(other);
         }
     json_decref(entries);
@@ -206,7 +213,7 @@ static void requeue(const struct batch_system *batch, const struct supervise_res
         say("job %s is preempted, and goes back into the queue as its script ends", batch_job());
         return;
     }
-    if (*line->book.path && !job_book_claim(&line->book, "requeue.")) {
+    if (*book.path && !job_book_claim(&book, "requeue.")) {
         sleep_s(kill_limit_s); /* Another line requeues the job, and then ends this one. */
         return;
     }
@@ -240,10 +247,10 @@ void next_job_ask(const struct rundir *rundir, const struct supervise_result *re
     bool is_worth = result->exit_code == 0 || is_worth_it(rundir, result, stored);
     ends_script = true;
     note_limit(batch_now(), stored);
-    json_object_set_new(stored, "allocation", json_string(line->book.allocation));
+    json_object_set_new(stored, "allocation", json_string(book.allocation));
     if (run_file_save(rundir_path(rundir), budget_file, json_incref(stored), &error) != ONWARD_OK)
         say("warning: this allocation is not counted: %s", error.text);
-    stop_other_lines(&line->book, rundir);
+    await_other_lines(rundir, true);
     if (is_worth)
         requeue(batch_now(), result, stored);
     run_file_save(rundir_path(rundir), budget_file, stored, NULL); /* Only owes_requeue is new. */
@@ -273,7 +280,7 @@ void next_job_forgo(const struct launch_options *options, const struct rundir *r
 {
     bool is_stopped = !strcmp(result->state, "stopped") || result->exit_code == EXIT_TOO_FEW;
     if (is_stopped) /* A script may try the line again. */
-        job_book_release(&line->book, strrchr(rundir_path(rundir), '/') + 1);
+        job_book_release(&book, strrchr(rundir_path(rundir), '/') + 1);
     if (!options->requeue || !job_script_waits())
         return;
     const struct batch_system *batch = batch_now();
@@ -289,10 +296,19 @@ void next_job_forgo(const struct launch_options *options, const struct rundir *r
         say("job %s was preempted, so Slurm requeues it once more: the script's next lines run "
             "then",
             batch_job());
-        stop_other_lines(&line->book, rundir);
+        await_other_lines(rundir, true);
         ends_script = true;
     }
     ends_script |= is_stopped && options->requeues_by_default;
+}
+
+/* Two lines that end together must not wait for each other, so each notes its end first. */
+void next_job_await_others(const struct rundir *rundir)
+{
+    json_t *stored = load_budget(rundir);
+    json_object_set_new(stored, "allocation", json_string(book.allocation));
+    if (run_file_save(rundir_path(rundir), budget_file, stored, NULL) == ONWARD_OK)
+        await_other_lines(rundir, false);
 }
 
 void next_job_follow(const struct launch_options *options, int exit_code)

@@ -20,6 +20,9 @@ void next_job_forgo(const struct launch_options *options, const struct rundir *r
 /* Call this instead if another launcher has ended the task, and has dealt with the job. */
 void next_job_follow(const struct launch_options *options, int exit_code);
 
+/* Waits for the parallel lines of a job that has lost its script, before this line ends the job. */
+void next_job_await_others(const struct rundir *rundir);
+
 /* Ends the job script if its next line must not run. Returns whether the script goes on. */
 bool next_job_leave(bool must_end);
 

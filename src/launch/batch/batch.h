@@ -88,6 +88,13 @@ enum batch_preemption {
     PREEMPTION_IS_REMEMBERED /* The job must ask for that, and is requeued once more at its end. */
 };
 
+/* Why a job would give up a dead host. */
+enum batch_shedding {
+    SHED_TO_SURVIVE, /* only if the system would end the job for it */
+    SHED_TO_RESTART, /* A step waits for the resources of the one that has lost the host. */
+    SHED_NOTHING     /* The task leaves this allocation anyway. */
+};
+
 /* The steps of a job, as one of its lines sees them. */
 struct batch_steps {
     bool has_own;            /* A former step of this line still holds its resources. */
@@ -134,7 +141,8 @@ struct batch_system {
     int (*give_host)(const struct places *places, const char *host, struct error *error);
     /* Does that in the background for each of these hosts that proves dead, before the system ends
      * the job for it. Each call replaces the one before, and an empty list only ends that. */
-    void (*shed_hosts)(const struct places *places, const struct hosts *lost);
+    void (*shed_hosts)(const struct places *places, const struct hosts *lost,
+                       enum batch_shedding need);
     /* Fills a zeroed struct, unless the system does not answer soon. `launchers` has
      * the process IDs that have started this line's steps, each before a blank. */
     void (*list_steps)(const struct places *places, const char *launchers,

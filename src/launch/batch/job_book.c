@@ -366,3 +366,13 @@ int job_book_open(struct job_book *book, const char *directory, struct error *er
         book->path[0] = '\0';
     return code;
 }
+
+void job_book_rejoin(struct job_book *book)
+{
+    const char *path = getenv(JOB_BOOK_VARIABLE);
+    json_t *head = path ? json_load_file(path, 0, NULL) : NULL;
+    *book = (struct job_book){.path = ""};
+    if (take_book(book, head))
+        snprintf(book->allocation, sizeof book->allocation, "%s", event_text(head, "allocation"));
+    json_decref(head);
+}

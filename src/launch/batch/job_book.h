@@ -29,6 +29,8 @@ struct job_book {
 
 /* Finds or begins the book of the current job. `directory` is that of --dir, or NULL. */
 int job_book_open(struct job_book *book, const char *directory, struct error *error);
+/* Opens the book of the launcher that this one replaces. Without one, the book stays closed. */
+void job_book_rejoin(struct job_book *book);
 
 /* Returns the oldest entries first, as a new array. Each gets the key "is_claimed". */
 json_t *job_book_list(const struct job_book *book);

@@ -209,6 +209,8 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
         task_warn(step->task, "no training had been found in the job step, so it begins anew");
     if (!goes_on && (has_step = step_nodes_choose(step)))
         code = step_start_begin(step, error);
+    if (!has_step && step->task->settings->job.requeues)
+        step->task->shedding = SHED_NOTHING;
     if (!has_step)
         step_start_end(step, false);
     if (code == ONWARD_OK)

@@ -79,8 +79,13 @@ static bool take_spares(struct job_step *step, const struct batch_steps *others)
         is_fit[host] = step->is_usable[host] && !nodes->is_barred[host];
         is_free[host] = is_fit[host] && (was_own[host] || !others->is_busy[host]);
     }
-    if (!layout_choose_nodes(layout, is_free, count) && !layout_choose_nodes(layout, is_fit, count))
-        return false;
+    if (!layout_choose_nodes(layout, is_free, count)) {
+        if (!layout_choose_nodes(layout, is_fit, count))
+            return false;
+        task_say(
+            step->task,
+            "onward: the job has no free node, so the line waits for room beside its other steps");
+    }
     for (uint32_t i = 0; i < layout->node_count; i++)
         has_new |= is_new[layout->nodes[i]] = !was_own[layout->nodes[i]];
     if (has_new && step->task->supervisor.starts > 1) {
@@ -117,6 +122,8 @@ bool step_nodes_choose(struct job_step *step)
     }
     if (batch && batch->list_steps && (step->start_count > 0 || step->settings->is_resumed))
         batch->list_steps(places, step->record.launchers, &steps);
+    if (steps.has_own && steps.has_others && layout->node_count > 1)
+        step->task->shedding = SHED_TO_RESTART;
     step->nodes.overlaps = steps.has_own && !steps.has_others;
     if (layout->node_count == 0)
         return are_all_usable || step->start_count == 0;

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "launch/batch/batch.h"
 #include "launch/hosts/hosts.h"
 #include "launch/hosts/places.h"
 
@@ -40,9 +41,11 @@ int slurm_check_job(struct error *error);
  * limit. A refusal is ONWARD_ERR_IO with Slurm's message. */
 int slurm_give_host(const struct places *places, const char *host, struct error *error);
 
-/* The first function runs the second one in the background, as `onward-host shed HOST,...'. */
-void slurm_shed_hosts(const struct places *places, const struct hosts *lost);
-int slurm_shed(const char *list);
+/* The first function runs the second one in the background, as `onward-host shed HOST,...
+ * [urgent]'. */
+void slurm_shed_hosts(const struct places *places, const struct hosts *lost,
+                      enum batch_shedding need);
+int slurm_shed(const char *list, bool is_urgent);
 
 /* The name of onward's own steps, before that of their task. */
 #define SLURM_OWN_STEP "onward:"

@@ -51,8 +51,8 @@ static bool run_helper(int argc, char **argv, int *exit_code)
     const char *word = argc > 1 ? argv[1] : "";
     if (!strcmp(word, "reach"))
         *exit_code = slurm_reach(argc - 2, argv + 2);
-    else if (argc == 3 && !strcmp(word, "shed"))
-        *exit_code = slurm_shed(argv[2]);
+    else if (argc >= 3 && !strcmp(word, "shed"))
+        *exit_code = slurm_shed(argv[2], argc > 3);
     else if (argc == 2 && !strcmp(word, "hear"))
         *exit_code = slurm_hear();
     else if (argc == 2 && !strcmp(word, "watch"))

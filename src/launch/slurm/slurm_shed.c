@@ -11,8 +11,8 @@
 
 #include "base/clock.h"
 #include "base/match.h"
+#include "base/process/child.h"
 #include "base/say.h"
-#include "launch/hosts/link.h"
 #include "launch/slurm/slurm.h"
 #include "launch/slurm/slurm_ask.h"
 #include "launch/slurm/slurm_script.h"
@@ -29,7 +29,8 @@ struct probe {
 
 /* The sweep after a restart of mpirun spares a process without ONWARD_INCARNATION, as this one is.
  */
-void slurm_shed_hosts(const struct places *places, const struct hosts *lost)
+void slurm_shed_hosts(const struct places *places, const struct hosts *lost,
+                      enum batch_shedding need)
 {
     static struct child helper;
     struct error error;
@@ -39,8 +40,9 @@ void slurm_shed_hosts(const struct places *places, const struct hosts *lost)
         child_close(&helper);
         helper.pid = 0;
     }
-    char *list = lost->count > 0 ? hosts_text(lost) : NULL;
-    const char *const arguments[] = {places->program, "shed", list, NULL};
+    char *list = lost->count > 0 && need != SHED_NOTHING ? hosts_text(lost) : NULL;
+    const char *const arguments[] = {places->program, "shed", list,
+                                     need == SHED_TO_RESTART ? "urgent" : NULL, NULL};
     const struct child_plan plan = {.arguments = (char *const *)arguments,
                                     .input = CHILD_NULL,
                                     .output = CHILD_NULL,
@@ -115,16 +117,15 @@ static bool give_up(const char *node)
     return true;
 }
 
-/* With --no-kill a task may take a node back that returns in time. A job step never does, and its
- * next start may be waiting for the resources of the step that has lost the node. */
-int slurm_shed(const char *list)
+/* A job with --no-kill keeps its nodes, since they may return in time. */
+int slurm_shed(const char *list, bool is_urgent)
 {
     struct hosts lost = {.list = NULL};
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (!slurm_job() || hosts_parse_list(list, "shed", &lost, NULL) != ONWARD_OK)
         return EXIT_USAGE;
     static struct probe probes[HOSTS_MAX];
-    bool is_done = !getenv(LINK_BESIDE_STEP) && slurm_has_no_kill();
+    bool is_done = !is_urgent && slurm_has_no_kill();
     for (int round = 0; !is_done && round < MOST_ROUNDS; round++) {
         sleep_s(round > 0 ? pause_s : 0);
         for (uint32_t i = 0; i < lost.count; i++)

@@ -37,7 +37,7 @@ int signals_open(struct signals *signals, struct error *error)
 void signals_close(struct signals *signals)
 {
     if (signals->lost_count > 0)
-        batch_now()->shed_hosts(signals->task->places, &(struct hosts){.count = 0});
+        batch_now()->shed_hosts(signals->task->places, &(struct hosts){.count = 0}, SHED_NOTHING);
     /* A repeated warning must not cut the report and the requeue short. */
     if (signals->task->result->signal && signals->task->result->signal != SIGINT)
         sigaddset(&signals->before, signals->task->result->signal);
@@ -187,13 +187,14 @@ static void shed_lost_hosts(struct signals *signals)
         return;
     for (uint32_t host = 0; host < task->places->count; host++)
         count += is_lost(task, host);
-    if (count == signals->lost_count || !batch_now()->shed_hosts ||
-        !(lost.list = calloc(count + 1, sizeof *lost.list)))
+    if ((count == signals->lost_count && task->shedding == signals->shedding) ||
+        !batch_now()->shed_hosts || !(lost.list = calloc(count + 1, sizeof *lost.list)))
         return;
     for (uint32_t host = 0; host < task->places->count; host++)
         if (is_lost(task, host))
             lost.list[lost.count++] = task->places->list[host].host;
-    batch_now()->shed_hosts(task->places, &lost);
+    batch_now()->shed_hosts(task->places, &lost, task->shedding);
+    signals->shedding = task->shedding;
     signals->lost_count = count;
     hosts_clear(&lost);
 }

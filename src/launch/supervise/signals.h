@@ -16,6 +16,7 @@ struct signals {
     sigset_t before;      /* the signals that were blocked before */
     uint32_t heard_on[2]; /* the hosts of the batch system's listener, from 1; 0: none */
     bool is_listening;
+    enum batch_shedding shedding;
     uint32_t lost_count; /* of the hosts that the job is about to shed */
     double interrupt_s;  /* when the last Ctrl-C came, or 0 */
 };

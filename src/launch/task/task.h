@@ -27,6 +27,7 @@ struct task {
         int64_t best_step, best_checkpoint; /* the furthest that earlier incarnations got */
         int64_t last_step;                  /* how far the last incarnation with a lineup got */
     } starts;
+    enum batch_shedding shedding;
     char cut_off[192];  /* the reason for OUTCOME_CUT_OFF or OUTCOME_UNSTARTED */
     int request_code;   /* the result of the last attempt to take a request */
     struct error error; /* why the launcher cannot go on; its code is ONWARD_OK otherwise */
