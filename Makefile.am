@@ -262,7 +262,7 @@ power_plain_LDADD = $(MPI_LIBS)
 power_plain_SOURCES = examples/power_plain.c examples/power.h
 
 check_PROGRAMS = trial astray heat journal kept orbits paced parts placed placed_elastic power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
-check_PROGRAMS += habits particles worldly writers
+check_PROGRAMS += habits heavy particles worldly writers
 TESTS = $(sim_tests) $(replay_tests) $(script_tests) $(mpi_tests)
 if HAVE_SCALAPACK
 check_PROGRAMS += bare_blacs grid_large ridge_check solve
@@ -321,7 +321,7 @@ run_scenarios = rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
 # Each has a lab of its own, and waits most of its time.
 scenario_jobs = 2
 check-lab: scenario_logs = $(lab_tests:.lab=.log) $(lab_more_tests:.lab=.log)
-check-lab check-lab-quick: all trial heat journal stencil astray worldly $(ridge_test_programs)
+check-lab check-lab-quick: all trial heat heavy journal stencil astray worldly $(ridge_test_programs)
 	@$(run_scenarios)
 check-lab-quick: scenario_logs = $(lab_tests:.lab=.log)
 

@@ -18,6 +18,11 @@ static int compare_sets(const struct copyset_entry *a, const struct copyset_entr
     return order == 0 ? compare(a->shard_count, b->shard_count) : order;
 }
 
+bool copyset_is_same_state(const struct copyset_entry *a, const struct copyset_entry *b)
+{
+    return compare_sets(a, b) == 0;
+}
+
 /* Newest set first; within it by shard, then by holder. */
 static int compare_entries(const void *left, const void *right)
 {

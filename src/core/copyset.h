@@ -17,8 +17,9 @@ struct copyset_entry {
 
 /* Reorders the entries, and returns whether a whole state of min_incarnation or later exists. The
  * newest such state then starts at entries[*first], with one entry per shard in order. Of several
- * holders of a shard, the lowest number is chosen. */
+ * holders of a shard, the lowest number is chosen. The state's other copies follow. */
 bool copyset_choose(struct copyset_entry *entries, uint32_t count, int64_t min_incarnation,
                     uint32_t *first);
+bool copyset_is_same_state(const struct copyset_entry *a, const struct copyset_entry *b);
 
 #endif

@@ -124,9 +124,23 @@ int transport_gather(struct transport *transport, const void *mine, size_t bytes
  * and is NULL elsewhere. */
 int transport_gather_lists(struct transport *transport, const void *mine, size_t bytes, void *all,
                            const size_t *sizes);
-/* A blocking send and receive between two ranks of the candidate. */
-int transport_put(struct transport *transport, int rank, const void *bytes, size_t size);
-int transport_take(struct transport *transport, int rank, void *bytes, size_t size);
+/* Receives the pieces of state that other ranks of the candidate put, in the order of arrival. */
+struct transport_inbox {
+    void *buffer;
+    int room_bytes;
+    int (*take)(void *context); /* is called for each piece, which is then in the buffer */
+    void *context;
+    bool is_receiving; /* false at first */
+    MPI_Request request;
+};
+/* Sends one piece, and serves the inbox meanwhile. Ranks may therefore send to each other in any
+ * order. */
+int transport_put(struct transport *transport, int rank, const void *bytes, int size,
+                  struct transport_inbox *inbox);
+/* Serves the inbox once, and does not wait. */
+int transport_take(struct transport *transport, struct transport_inbox *inbox);
+/* Call this before the buffer is freed. If a piece is still on its way, the pass fails. */
+void transport_close_inbox(struct transport *transport, struct transport_inbox *inbox);
 int transport_broadcast(struct transport *transport, void *bytes, size_t size);
 int transport_split(struct transport *transport, int lineup_rank); /* -1: not in the lineup */
 /* Creates the communicator of the movers, the members that send or receive the state. The call is

@@ -6,6 +6,7 @@
 
 #include "mpi/transport.h"
 #include "mpi/transport_internal.h"
+#include "mpi/ulfm.h"
 
 enum { PUT_CHUNK_BYTES = 16 * 1024 * 1024 };
 
@@ -121,22 +122,60 @@ int transport_gather_lists(struct transport *transport, const void *mine, size_t
     return code;
 }
 
-int transport_put(struct transport *transport, int rank, const void *bytes, size_t size)
+/* After a loss, a receive from MPI_ANY_SOURCE could stay pending. A probe names the sender. */
+static int begin_receive(struct transport *transport, struct transport_inbox *inbox)
 {
-    for (size_t done = 0; done < size; done += PUT_CHUNK_BYTES) {
-        if (MPI_Send((const char *)bytes + done, chunk_at(done, size), MPI_BYTE, rank, STATE_TAG,
-                     transport->candidate) != MPI_SUCCESS)
-            return ONWARD_ERR_LOST;
-    }
-    return ONWARD_OK;
+    MPI_Status status;
+    int has_arrived = 0;
+    if (MPI_Iprobe(MPI_ANY_SOURCE, STATE_TAG, transport->candidate, &has_arrived, &status) !=
+            MPI_SUCCESS ||
+        (transport->fault_tolerant && ulfm_is_revoked(transport->candidate)))
+        return ONWARD_ERR_LOST;
+    if (!has_arrived)
+        return ONWARD_OK;
+    int code = code_of(MPI_Irecv(inbox->buffer, inbox->room_bytes, MPI_BYTE, status.MPI_SOURCE,
+                                 STATE_TAG, transport->candidate, &inbox->request));
+    inbox->is_receiving = code == ONWARD_OK;
+    return code;
 }
 
-int transport_take(struct transport *transport, int rank, void *bytes, size_t size)
+int transport_take(struct transport *transport, struct transport_inbox *inbox)
 {
-    for (size_t done = 0; done < size; done += PUT_CHUNK_BYTES) {
-        if (MPI_Recv((char *)bytes + done, chunk_at(done, size), MPI_BYTE, rank, STATE_TAG,
-                     transport->candidate, MPI_STATUS_IGNORE) != MPI_SUCCESS)
-            return ONWARD_ERR_LOST;
+    int is_whole = 0;
+    if (!inbox->is_receiving)
+        return begin_receive(transport, inbox);
+    int code = code_of(MPI_Test(&inbox->request, &is_whole, MPI_STATUS_IGNORE));
+    inbox->is_receiving = code == ONWARD_OK && !is_whole;
+    return code == ONWARD_OK && is_whole ? inbox->take(inbox->context) : code;
+}
+
+/* MPI owns a request's buffer until the request has ended, which a revocation brings about. */
+static void give_up(struct transport *transport, MPI_Request *request)
+{
+    transport_interrupt(transport);
+    MPI_Wait(request, MPI_STATUS_IGNORE);
+}
+
+void transport_close_inbox(struct transport *transport, struct transport_inbox *inbox)
+{
+    if (inbox->is_receiving)
+        give_up(transport, &inbox->request);
+    inbox->is_receiving = false;
+}
+
+int transport_put(struct transport *transport, int rank, const void *bytes, int size,
+                  struct transport_inbox *inbox)
+{
+    MPI_Request request;
+    if (MPI_Isend(bytes, size, MPI_BYTE, rank, STATE_TAG, transport->candidate, &request) !=
+        MPI_SUCCESS)
+        return ONWARD_ERR_LOST;
+    int code = ONWARD_OK;
+    for (int is_sent = 0; code == ONWARD_OK; code = transport_take(transport, inbox)) {
+        code = code_of(MPI_Test(&request, &is_sent, MPI_STATUS_IGNORE));
+        if (is_sent || code != ONWARD_OK)
+            return code;
     }
-    return ONWARD_OK;
+    give_up(transport, &request);
+    return code;
 }

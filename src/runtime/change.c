@@ -93,6 +93,7 @@ static int decide(struct onward *ow, struct pass *pass, const struct change_repo
     opening->seat_count = pass->seats.count;
     opening->core_size = heritage->core_size;
     opening->host_size = heritage->host_size;
+    control_prefer_near_copies(ow, &pass->seats);
     pass->holders = control_copy_holders(ow);
     return pass->holders ? ONWARD_OK : ONWARD_ERR_MEMORY;
 }
@@ -247,7 +248,7 @@ static int pass_body(struct onward *ow, struct pass *pass)
     if (pass->opening.state_bytes > 0)
         watchdog_arm(ow->marks.watchdog,
                      options_change_limit_s(&ow->options, pass->opening.state_bytes),
-                     WATCHDOG_KILL);
+                     WATCHDOG_KILL_UNLESS_MOVING);
     if (pass->opening.end.is_now) {
         leave_state(ow, pass); /* the other members wait in the agreement for this write */
         return ONWARD_OK;

@@ -14,6 +14,7 @@ lab_tests = \
 	tests/lab/other_user.lab \
 	tests/lab/plate_host.lab \
 	tests/lab/plate_sizes.lab \
+	tests/lab/restore_transfers.lab \
 	tests/lab/supervisor.lab \
 	tests/lab/takeover.lab \
 	tests/lab/train.lab \
@@ -95,4 +96,4 @@ lab_more_tests = \
 	tests/lab/fsdp_hosts.lab \
 	tests/lab/fsdp_memory.lab
 EXTRA_DIST += tests/lab/catch_up.py
-EXTRA_DIST += tests/lab/link tests/lab/links.sh tests/lab/takeover.sh tests/lab/cached_mount.py
+EXTRA_DIST += tests/lab/heavy.sh tests/lab/link tests/lab/links.sh tests/lab/takeover.sh tests/lab/cached_mount.py

@@ -35,3 +35,7 @@ unit_tests += tests/unit/runtime/controller/test_control
 tests_unit_runtime_controller_test_control_SOURCES = tests/unit/runtime/controller/test_control.c tests/unit/store/store_fixture.h
 tests_unit_runtime_controller_test_control_CPPFLAGS = $(libruntime_la_CPPFLAGS) $(unit_cflags) -I$(srcdir)/tests/unit/store
 tests_unit_runtime_controller_test_control_LDADD = $(onward_parts) $(store_libs) $(MPI_LIBS) $(CHECK_LIBS)
+unit_tests += tests/unit/runtime/member/test_watchdog
+tests_unit_runtime_member_test_watchdog_SOURCES = tests/unit/runtime/member/test_watchdog.c src/runtime/member/watchdog.c
+tests_unit_runtime_member_test_watchdog_CPPFLAGS = $(store_test_cppflags)
+tests_unit_runtime_member_test_watchdog_LDADD = $(store_test_ldadd) -lpthread -lm

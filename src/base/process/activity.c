@@ -25,6 +25,25 @@ static double find_number(const char *text, const char *key)
     return line ? strtod(line + strlen(key), NULL) : 0;
 }
 
+/* Only read_bytes shows the pages of a mapped file. */
+static double read_moved_bytes(pid_t pid, const char *file)
+{
+    char text[1024];
+    process_read_file(pid, file, text, sizeof text);
+    return find_number(text, "rchar:") + find_number(text, "wchar:") +
+           find_number(text, "read_bytes:");
+}
+
+bool activity_thread_moves_data(struct activity_flow *flow, pid_t thread)
+{
+    char file[32];
+    struct activity_flow before = *flow;
+    snprintf(file, sizeof file, "task/%d/io", (int)thread);
+    *flow = (struct activity_flow){read_moved_bytes(getpid(), file), clock_now_s()};
+    return before.looked_s > 0 &&
+           flow->bytes - before.bytes > least_bytes_per_s * (flow->looked_s - before.looked_s);
+}
+
 static struct activity_sample take_sample(pid_t pid)
 {
     static const char *const helpers[] = {"(onward-rank", "(onward-relay", "(prte", "(orte", NULL};
@@ -38,10 +57,7 @@ static struct activity_sample take_sample(pid_t pid)
                &ticks[0], &ticks[1], &ticks[2], &ticks[3]) != 4)
         return sample;
     sample.processor_s = (ticks[0] + ticks[1] + ticks[2] + ticks[3]) / (double)sysconf(_SC_CLK_TCK);
-    process_read_file(pid, "io", text, sizeof text);
-    /* Only read_bytes shows the pages of a mapped file. */
-    sample.bytes = find_number(text, "rchar:") + find_number(text, "wchar:") +
-                   find_number(text, "read_bytes:");
+    sample.bytes = read_moved_bytes(pid, "io");
     return sample;
 }
 

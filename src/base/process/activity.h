@@ -2,6 +2,7 @@
 #ifndef BASE_PROCESS_ACTIVITY_H
 #define BASE_PROCESS_ACTIVITY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -22,5 +23,13 @@ struct activity_meter {
  * count. */
 enum activity activity_look(struct activity_meter *meter, pid_t root);
 void activity_clear(struct activity_meter *meter);
+
+struct activity_flow {
+    double bytes, looked_s;
+};
+
+/* Returns whether a thread of this process has moved data since the last look with `flow`, which
+ * begins zeroed. The first look gives false. */
+bool activity_thread_moves_data(struct activity_flow *flow, pid_t thread);
 
 #endif

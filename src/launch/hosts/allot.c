@@ -7,6 +7,7 @@
 
 #include "base/words.h"
 #include "host/setup/local_ranks.h"
+#include "launch/hosts/host_order.h"
 
 /* Returns whether any host has more ranks than cores. The controller counts on the first host. */
 static bool is_crowded(const struct places *places, uint32_t members, bool has_controller)
@@ -149,6 +150,8 @@ int allot_command(struct allotment *allotment, int64_t incarnation, struct error
     if (code == ONWARD_OK && !allotment->places.is_alone)
         code = export_hosts(allotment, &hosts, error);
     list_hosts(&allotment->places, true, &hosts);
+    if (allotment->may_oversubscribe && !allotment->command.seats_file) /* The ranks are fixed. */
+        host_order_keep_ranks(&hosts, &allotment->ordered, allotment->min_workers);
     if (!allotment->command.is_plain)
         put_own_host_first(&hosts);
     unsetenv(LOCAL_RANKS_VARIABLE);
@@ -156,7 +159,8 @@ int allot_command(struct allotment *allotment, int64_t incarnation, struct error
         code = export_local_ranks(&allotment->places, &hosts, error);
     if (code == ONWARD_OK)
         code = build(allotment, &hosts, incarnation, error);
-    hosts_clear(&hosts);
+    hosts_clear(&allotment->ordered);
+    allotment->ordered = hosts;
     return code;
 }
 
@@ -174,6 +178,7 @@ int allot_leave_wheel(struct allotment *allotment, struct error *error)
 
 void allot_clear(struct allotment *allotment)
 {
+    hosts_clear(&allotment->ordered);
     session_remove(&allotment->session);
     json_decref(allotment->places.environment);
     allotment->places.environment = NULL;

@@ -23,6 +23,7 @@ struct allotment {
     uint32_t rank_count;    /* of mpirun, after allot_command() */
     double detect_s;
     char keepalive[COMMAND_PREFIX_BYTES];
+    struct hosts ordered;     /* the hosts of the newest command */
     struct session session;   /* of the newest command */
     char **argv;              /* of mpirun, after allot_command() */
     const char *daemon_agent; /* how mpirun starts its daemons; NULL: by the agent of places */

@@ -10,6 +10,8 @@ liblaunch_la_SOURCES += \
 	src/launch/hosts/dialect.h \
 	src/launch/hosts/host_names.c \
 	src/launch/hosts/host_names.h \
+	src/launch/hosts/host_order.c \
+	src/launch/hosts/host_order.h \
 	src/launch/hosts/host_watch.c \
 	src/launch/hosts/host_watch.h \
 	src/launch/hosts/hosts.c \

@@ -100,8 +100,26 @@ void control_choose_copies(struct onward *ow)
     if (!copyset_choose(control->copies.list, count, control_saved_incarnation(ow), &first))
         return;
     control->copies.count = control->copies.list[first].shard_count;
+    control->copies.listed_count = count - first;
     memmove(control->copies.list, control->copies.list + first,
-            control->copies.count * sizeof *control->copies.list);
+            control->copies.listed_count * sizeof *control->copies.list);
+}
+
+void control_prefer_near_copies(struct onward *ow, const struct seats *seats)
+{
+    struct control_copies *copies = &ow->control->copies;
+    if (copies->count == 0 || ow->options.fixed_ranks <= 0)
+        return;
+    for (uint32_t i = copies->count; i < copies->listed_count; i++) {
+        const struct copyset_entry *other = &copies->list[i];
+        if (!copyset_is_same_state(other, copies->list) || other->shard >= copies->count)
+            continue;
+        struct copyset_entry *chosen = &copies->list[other->shard];
+        const struct seat *reader = seats_of_rank(seats, (int32_t)other->shard);
+        if (reader && strcmp(reader->host, seats->list[rank_of(chosen)].host) != 0 &&
+            strcmp(reader->host, seats->list[rank_of(other)].host) == 0)
+            *chosen = *other;
+    }
 }
 
 /* The core sees the set as one copy of the whole state, held by the holder of the first shard. */

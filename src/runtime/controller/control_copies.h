@@ -8,9 +8,11 @@
 
 /* control_copies.c alone knows the fields. */
 struct control_copies {
-    /* All shard copies. After the choice, only those of the newest complete state remain. */
+    /* All shard copies. After the choice, the first `count` are those of the newest complete state.
+     */
     struct copyset_entry *list;
-    uint32_t count; /* 0: there is none */
+    uint32_t count;        /* 0: there is none */
+    uint32_t listed_count; /* with the copies behind the chosen ones */
 };
 
 /* Takes the concatenated copy lists of all members. Call this before control_decide. */
@@ -18,6 +20,9 @@ int control_take_copies(struct onward *ow, const struct change_report *reports, 
                         const struct copy_id *lists, uint32_t list_count);
 /* Chooses the newest sharded state that can be assembled from the listed copies. */
 void control_choose_copies(struct onward *ow);
+/* A fixed rank may have moved to its partner's host. This chooses the copy there, once the seats
+ * have their ranks. */
+void control_prefer_near_copies(struct onward *ow, const struct seats *seats);
 /* Gets the chosen sharded state. Returns false if there is none. */
 bool control_chosen_copy(const struct onward *ow, struct copy_id *copy);
 /* Returns whether the member at this rank of the candidate communicator holds shard 0 of the chosen

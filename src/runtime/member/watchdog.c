@@ -11,11 +11,13 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/background.h"
 #include "base/clock.h"
+#include "base/process/activity.h"
 
 enum { LOOKS_PER_LIMIT = 8 };
 
@@ -31,6 +33,8 @@ struct watchdog {
     const _Atomic int64_t *busy_until_ns;
     int64_t look_pause_ns;
     int64_t seen; /* what the file of busy members held at the last look */
+    pid_t arming_thread;
+    struct activity_flow flow; /* of that thread; others may move data while it hangs */
     char path[PATH_MAX];
     void (*ask_restart)(const void *context);
     const void *context;
@@ -73,6 +77,7 @@ static bool sees_busy(struct watchdog *watchdog)
 static bool is_patient(const struct watchdog *watchdog)
 {
     return watchdog->armed && (watchdog->exit_code == WATCHDOG_KILL_UNLESS_BUSY ||
+                               watchdog->exit_code == WATCHDOG_KILL_UNLESS_MOVING ||
                                watchdog->exit_code == WATCHDOG_RESTART_UNLESS_BUSY);
 }
 
@@ -80,9 +85,14 @@ static bool is_patient(const struct watchdog *watchdog)
 static void look_at_busy(struct watchdog *watchdog)
 {
     bool waits = is_patient(watchdog);
+    bool restores = waits && watchdog->exit_code == WATCHDOG_KILL_UNLESS_MOVING;
+    pid_t thread = watchdog->arming_thread;
     pthread_mutex_unlock(&watchdog->mutex);
     int64_t now_ns = clock_ns();
-    if (now_ns < atomic_load_explicit(watchdog->busy_until_ns, memory_order_relaxed))
+    if (!restores)
+        watchdog->flow.looked_s = 0;
+    bool moves = restores && activity_thread_moves_data(&watchdog->flow, thread);
+    if (moves || now_ns < atomic_load_explicit(watchdog->busy_until_ns, memory_order_relaxed))
         tell_busy(watchdog, now_ns);
     bool is_excused = waits && sees_busy(watchdog);
     pthread_mutex_lock(&watchdog->mutex);
@@ -160,6 +170,8 @@ void watchdog_arm(struct watchdog *watchdog, double limit_s, int exit_code)
     watchdog->limit_ns = duration_ns(limit_s);
     watchdog->deadline_ns = clock_ns() + watchdog->limit_ns;
     watchdog->exit_code = exit_code;
+    if (exit_code == WATCHDOG_KILL_UNLESS_MOVING)
+        watchdog->arming_thread = (pid_t)syscall(SYS_gettid);
     set(watchdog, true, false);
     pthread_mutex_unlock(&watchdog->mutex);
 }

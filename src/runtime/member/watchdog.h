@@ -15,8 +15,15 @@
 #include <stdint.h>
 
 /* With WATCHDOG_KILL_UNLESS_BUSY, the time limit starts again whenever any member is seen busy.
- * WATCHDOG_RESTART_UNLESS_BUSY does the same, and calls ask_restart before the kill. */
-enum { WATCHDOG_KILL = -1, WATCHDOG_KILL_UNLESS_BUSY = -2, WATCHDOG_RESTART_UNLESS_BUSY = -3 };
+ * WATCHDOG_RESTART_UNLESS_BUSY does the same, and calls ask_restart before the kill.
+ * WATCHDOG_KILL_UNLESS_MOVING is for a restore: this member also counts as busy while the arming
+ * thread reads or writes data, in files or over TCP. */
+enum {
+    WATCHDOG_KILL = -1,
+    WATCHDOG_KILL_UNLESS_BUSY = -2,
+    WATCHDOG_RESTART_UNLESS_BUSY = -3,
+    WATCHDOG_KILL_UNLESS_MOVING = -4
+};
 
 struct watchdog_busy {
     const _Atomic int64_t *until_ns; /* this member is busy until then; must outlive the watchdog */

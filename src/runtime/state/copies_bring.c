@@ -2,8 +2,9 @@
  *
  * A layout follows from rank and size, so every member can compute what each shard holds and each
  * worker needs. Workers read the copies on their own host. A shard's holder sends workers on other
- * hosts the elements that they need. All members take the shards in the same order, which prevents
- * deadlock. Data travels in pieces, so two buffers of PIECE_BYTES suffice for any state. */
+ * hosts the elements that they need. All holders send at the same time, and a worker takes pieces
+ * as they arrive, also while it sends. So no transfer waits for another host's. Three buffers of
+ * PIECE_BYTES suffice for any state. */
 #include "runtime/state/copies.h"
 
 #include <stdlib.h>
@@ -15,6 +16,18 @@
 
 enum { PIECE_BYTES = 4 << 20 };
 
+/* A message from a holder to a worker. */
+struct piece {
+    uint32_t index, wanted;  /* the array, and the receiver's slab of it */
+    struct onward_slab slab; /* The bytes are its overlap with that slab, as slab_walk orders it. */
+    struct {
+        uint64_t length, offset;
+    } ragged; /* instead, for a ragged part */
+    char bytes[];
+};
+
+enum { MESSAGE_BYTES = sizeof(struct piece) + PIECE_BYTES };
+
 /* This member's progress in restoring a set. The fields from `id` to `source` describe the current
  * shard. */
 struct bringing {
@@ -25,11 +38,15 @@ struct bringing {
     bool is_near;     /* its holder is on this host, or is this member */
     bool is_given_up; /* the copy cannot be used */
     struct copy_source *source;
-    char *dense, *packed; /* a piece as stored, and the elements that one worker needs */
-    uint64_t found;       /* elements that this member got, of all shards and arrays */
-    uint32_t failed;      /* copies that could not be used */
-    bool has_waited;      /* the pause before a second read is already spent */
-    struct error error;   /* the error to report, see weight() */
+    char *dense; /* a piece as stored */
+    struct piece *outgoing;
+    struct transport_inbox inbox;
+    char *ragged_data;  /* NULL: the part is empty, or has found no memory */
+    uint64_t awaited;   /* elements still to come from other hosts; a ragged part counts as one */
+    uint64_t found;     /* elements that this member got, of all shards and arrays */
+    uint32_t failed;    /* copies that could not be used */
+    bool has_waited;    /* the pause before a second read is already spent */
+    struct error error; /* the error to report, see weight() */
 };
 
 static bool shares_host(const struct copies_plan *plan, int a, int b)
@@ -139,25 +156,24 @@ static int unpack(void *context, uint64_t from, uint64_t to, uint64_t length)
     return ONWARD_OK;
 }
 
-/* Transfers the overlap of `piece` and `wanted` between hosts, in the order of slab_walk. Sends
- * from bringing->dense if data is NULL, and otherwise receives into data. */
-static int exchange(struct bringing *bringing, const struct checkpoint_array *array,
-                    const struct onward_slab *piece, const struct onward_slab *wanted, int peer,
-                    void *data)
+static int put_outgoing(struct bringing *bringing, int receiver, uint64_t bytes)
 {
-    struct transport *transport = bringing->ow->transport;
+    return transport_put(bringing->ow->transport, receiver, bringing->outgoing,
+                         (int)(sizeof(struct piece) + bytes), &bringing->inbox);
+}
+
+/* Sends the overlap of the outgoing piece and `wanted`, from bringing->dense. */
+static int send_overlap(struct bringing *bringing, const struct onward_slab *wanted, int receiver)
+{
+    struct piece *piece = bringing->outgoing;
+    const struct checkpoint_array *array = &bringing->ow->arrays[piece->index];
     struct slab_overlap overlap;
-    struct packing packing = {bringing->dense, data, bringing->packed,
-                              handle_type_bytes(array->type)};
-    int code = slab_meet(piece, wanted, array->ndims, array->dims, &overlap, &bringing->ow->error);
-    uint64_t bytes = overlap.elements * packing.type_bytes;
-    if (code == ONWARD_OK && bytes > 0 && !data) {
+    struct packing packing = {bringing->dense, NULL, piece->bytes, handle_type_bytes(array->type)};
+    int code =
+        slab_meet(&piece->slab, wanted, array->ndims, array->dims, &overlap, &bringing->ow->error);
+    if (code == ONWARD_OK && overlap.elements > 0) {
         slab_walk(&overlap, pack, &packing);
-        code = transport_put(transport, peer, bringing->packed, bytes);
-    } else if (code == ONWARD_OK && bytes > 0) {
-        code = transport_take(transport, peer, bringing->packed, bytes);
-        slab_walk(&overlap, unpack, &packing);
-        bringing->found += overlap.elements;
+        code = put_outgoing(bringing, receiver, overlap.elements * packing.type_bytes);
     }
     slab_overlap_clear(&overlap);
     return code;
@@ -183,9 +199,11 @@ struct portion {
     struct array_part *wanted; /* scratch space for one receiver's slabs */
 };
 
-/* Sends each worker on another host the elements that it needs from a piece. */
-static int send_piece(const struct portion *portion, const struct onward_slab *piece)
+/* Sends each worker on another host the elements that it needs from a piece. Each holder begins
+ * behind its own seat, so that the holders do not queue up at one receiver. */
+static int send_piece(void *context, const struct onward_slab *piece)
 {
+    const struct portion *portion = context;
     struct bringing *bringing = portion->bringing;
     struct onward *ow = bringing->ow;
     const struct copies_plan *plan = bringing->plan;
@@ -194,7 +212,8 @@ static int send_piece(const struct portion *portion, const struct onward_slab *p
     bool is_read = false;
     uint64_t got = 0;
     int code = ONWARD_OK;
-    for (uint32_t i = 0; i < plan->seats->count && code == ONWARD_OK; i++) {
+    for (uint32_t turn = 1; turn < plan->seats->count && code == ONWARD_OK; turn++) {
+        uint32_t i = ((uint32_t)plan->rank + turn) % plan->seats->count;
         if (plan->seats->list[i].rank < 0 || shares_host(plan, plan->rank, (int)i))
             continue;
         if (!is_read) /* receivers wait, so bytes are sent even if the read fails */
@@ -202,8 +221,11 @@ static int send_piece(const struct portion *portion, const struct onward_slab *p
                       &got);
         is_read = true;
         code = want(ow, portion->index, plan->seats->list[i].rank, plan, wanted);
-        for (uint32_t k = 0; k < wanted->slab_count && code == ONWARD_OK; k++)
-            code = exchange(bringing, array, piece, &wanted->slabs[k], (int)i, NULL);
+        for (uint32_t k = 0; k < wanted->slab_count && code == ONWARD_OK; k++) {
+            *bringing->outgoing =
+                (struct piece){.index = portion->index, .wanted = k, .slab = *piece};
+            code = send_overlap(bringing, &wanted->slabs[k], (int)i);
+        }
     }
     return code;
 }
@@ -225,53 +247,80 @@ static struct checkpoint_array incoming_array(struct onward *ow, uint32_t index,
     return array;
 }
 
-/* Receives this worker's elements of a piece from another host. If piece is NULL, reads them from
- * the part on this host. */
-static int take(const struct portion *portion, const struct onward_slab *piece)
+static uint64_t slab_bytes(const struct checkpoint_array *array, uint32_t number)
+{
+    return slab_elements(&array->slabs[number], array->ndims, array->dims) *
+           handle_type_bytes(array->type);
+}
+
+static int take_overlap(struct bringing *bringing, struct piece *piece)
+{
+    struct onward_slab whole;
+    struct slab_overlap overlap;
+    struct checkpoint_array array = incoming_array(bringing->ow, piece->index, &whole);
+    struct packing packing = {NULL, array.data, piece->bytes, handle_type_bytes(array.type)};
+    if (piece->wanted >= array.slab_count) /* The sender's program has another layout. */
+        return ONWARD_ERR_LOST;
+    for (uint32_t i = 0; i < piece->wanted; i++)
+        packing.data += slab_bytes(&array, i);
+    int code = slab_meet(&piece->slab, &array.slabs[piece->wanted], array.ndims, array.dims,
+                         &overlap, &bringing->ow->error);
+    if (code == ONWARD_OK) {
+        slab_walk(&overlap, unpack, &packing);
+        bringing->found += overlap.elements;
+        bringing->awaited -= overlap.elements;
+    }
+    slab_overlap_clear(&overlap);
+    return code;
+}
+
+/* Counts the elements of a part that another host will send to this worker. */
+static int await_part(struct portion *portion)
+{
+    struct bringing *bringing = portion->bringing;
+    struct onward_slab whole;
+    if (bringing->plan->lineup_rank < 0 || bringing->is_near)
+        return ONWARD_OK;
+    struct checkpoint_array array = incoming_array(bringing->ow, portion->index, &whole);
+    int code = ONWARD_OK;
+    for (uint32_t i = 0; i < array.slab_count && code == ONWARD_OK; i++) {
+        struct slab_overlap overlap;
+        code = slab_meet(portion->part, &array.slabs[i], array.ndims, array.dims, &overlap,
+                         &bringing->ow->error);
+        bringing->awaited += overlap.elements;
+        slab_overlap_clear(&overlap);
+    }
+    return code;
+}
+
+static void read_part(const struct portion *portion)
 {
     struct bringing *bringing = portion->bringing;
     struct onward_slab whole;
     struct checkpoint_array array = incoming_array(bringing->ow, portion->index, &whole);
     char *data = array.data;
-    int code = ONWARD_OK;
-    for (uint32_t i = 0; i < array.slab_count && code == ONWARD_OK; i++) {
-        const struct onward_slab *wanted = &array.slabs[i];
-        if (piece)
-            code = exchange(bringing, &array, piece, wanted, bringing->holder, data);
-        else
-            read_near(bringing, &array, portion->number, portion->part, wanted, data,
-                      &bringing->found);
-        data += slab_elements(wanted, array.ndims, array.dims) * handle_type_bytes(array.type);
-    }
-    return code;
+    for (uint32_t i = 0; i < array.slab_count; data += slab_bytes(&array, i++))
+        read_near(bringing, &array, portion->number, portion->part, &array.slabs[i], data,
+                  &bringing->found);
 }
 
-static int bring_piece(void *context, const struct onward_slab *piece)
-{
-    const struct portion *portion = context;
-    const struct bringing *bringing = portion->bringing;
-    return bringing->holder == bringing->plan->rank ? send_piece(portion, piece)
-                                                    : take(portion, piece);
-}
-
+/* Distributes a part that lies on this host. */
 static int bring_part(struct portion *portion)
 {
     const struct bringing *bringing = portion->bringing;
     const struct checkpoint_array *array = &bringing->ow->arrays[portion->index];
-    bool is_holder = bringing->holder == bringing->plan->rank;
-    bool takes = bringing->plan->lineup_rank >= 0;
     int code = ONWARD_OK;
-    if (is_holder || (takes && !bringing->is_near))
+    if (bringing->holder == bringing->plan->rank)
         code = slab_cut(portion->part, array->ndims, array->dims,
-                        PIECE_BYTES / handle_type_bytes(array->type), bring_piece, portion);
-    if (code == ONWARD_OK && takes && bringing->is_near)
-        code = take(portion, NULL);
+                        PIECE_BYTES / handle_type_bytes(array->type), send_piece, portion);
+    if (code == ONWARD_OK && bringing->plan->lineup_rank >= 0 && bringing->is_near)
+        read_part(portion);
     return code;
 }
 
-/* Distributes a shard's parts of one array to the workers that need them. */
-static int bring_array(struct bringing *bringing, uint32_t index, struct array_part *held,
-                       struct array_part *scratch)
+/* Visits the current shard's parts of one array. */
+static int walk_array(struct bringing *bringing, uint32_t index, struct array_part *held,
+                      struct array_part *scratch, int (*visit)(struct portion *))
 {
     struct onward *ow = bringing->ow;
     const struct checkpoint_array *array = &ow->arrays[index];
@@ -287,7 +336,7 @@ static int bring_array(struct bringing *bringing, uint32_t index, struct array_p
     }
     for (uint32_t k = 0; k < held->slab_count && code == ONWARD_OK; k++) {
         struct portion portion = {bringing, index, k, &held->slabs[k], scratch};
-        code = bring_part(&portion);
+        code = visit(&portion);
     }
     return code;
 }
@@ -321,61 +370,92 @@ static bool map_near(struct bringing *bringing, uint64_t length)
     return true;
 }
 
-/* Moves a ragged part. `data` is NULL for a sender, and for a receiver without memory. */
-static int move_ragged(struct bringing *bringing, uint64_t length, char *data, int receiver)
+static uint64_t ragged_piece_bytes(uint64_t length, uint64_t offset)
 {
-    struct onward *ow = bringing->ow;
-    struct checkpoint_array array = ow->arrays[0];
+    return length - offset < PIECE_BYTES ? length - offset : PIECE_BYTES;
+}
+
+static void read_ragged(struct bringing *bringing, uint64_t length, uint64_t offset, char *data)
+{
+    struct checkpoint_array array = bringing->ow->arrays[0];
     const struct onward_slab whole = slab_whole(1, &length);
-    int code = ONWARD_OK;
+    const struct onward_slab piece =
+        slab_rows(1, &length, offset, ragged_piece_bytes(length, offset));
+    uint64_t got = 0;
     array.dims[0] = length;
-    for (uint64_t done = 0, got = 0; done < length && code == ONWARD_OK; done += PIECE_BYTES) {
-        uint64_t size = length - done < PIECE_BYTES ? length - done : PIECE_BYTES;
-        const struct onward_slab piece = slab_rows(1, &length, done, size);
-        char *buffer = data ? data + done : bringing->dense;
-        if (bringing->is_near)
-            read_near(bringing, &array, 0, &whole, &piece, buffer, &got);
-        else
-            code = transport_take(ow->transport, bringing->holder, buffer, size);
-        if (receiver != bringing->plan->rank)
-            code = transport_put(ow->transport, receiver, buffer, size);
+    read_near(bringing, &array, 0, &whole, &piece, data, &got);
+}
+
+/* The receiver waits, so even a part without bytes takes one message. */
+static int send_ragged(struct bringing *bringing, int receiver)
+{
+    uint64_t length = measure_near(bringing);
+    int code = ONWARD_OK;
+    for (uint64_t offset = 0; (offset == 0 || offset < length) && code == ONWARD_OK;
+         offset += PIECE_BYTES) {
+        *bringing->outgoing = (struct piece){.ragged = {length, offset}};
+        if (length > 0)
+            read_ragged(bringing, length, offset, bringing->outgoing->bytes);
+        code = put_outgoing(bringing, receiver, ragged_piece_bytes(length, offset));
     }
     return code;
 }
 
-/* A rank's own state goes to that rank as it is, with its length ahead of it. */
-static int bring_ragged(struct bringing *bringing)
+static void allocate_ragged(struct bringing *bringing, uint64_t length)
 {
     struct onward *ow = bringing->ow;
+    uint32_t ranks_on_host = seats_count_workers(bringing->plan->seats, ow->host);
+    if (length > 0 &&
+        !(bringing->ragged_data = own_state_expect(ow, length, ranks_on_host, &bringing->error)))
+        bringing->error.code = ONWARD_ERR_INPUT; /* A further pass would lack the memory too. */
+    /* The reader reports a copy that it could not use. */
+    bringing->found = shards_incoming_elements(ow, 0);
+}
+
+static int take_piece(void *context)
+{
+    struct bringing *bringing = context;
+    struct piece *piece = bringing->inbox.buffer;
+    if (!bringing->ow->arrays[piece->index].is_ragged)
+        return take_overlap(bringing, piece);
+    uint64_t length = piece->ragged.length, offset = piece->ragged.offset;
+    if (offset == 0)
+        allocate_ragged(bringing, length);
+    if (bringing->ragged_data)
+        memcpy(bringing->ragged_data + offset, piece->bytes, ragged_piece_bytes(length, offset));
+    bringing->awaited -= length - offset <= PIECE_BYTES;
+    return ONWARD_OK;
+}
+
+static int await_ragged(struct bringing *bringing)
+{
     const struct copies_plan *plan = bringing->plan;
     if (plan->state.shard_count != plan->size)
-        return error_set(&ow->error, ONWARD_ERR_INPUT,
+        return error_set(&bringing->ow->error, ONWARD_ERR_INPUT,
                          "the local copies are of %u ranks, expected %u", plan->state.shard_count,
                          plan->size);
-    bool takes = plan->lineup_rank == (int)bringing->id.shard;
-    if (!takes && bringing->holder != plan->rank)
+    bringing->awaited += plan->lineup_rank == (int)bringing->id.shard && !bringing->is_near;
+    return ONWARD_OK;
+}
+
+/* A rank's own state goes to that rank as it is. */
+static int bring_ragged(struct bringing *bringing)
+{
+    const struct copies_plan *plan = bringing->plan;
+    if (!bringing->is_near)
         return ONWARD_OK;
     int receiver = (int)(seats_of_rank(plan->seats, (int)bringing->id.shard) - plan->seats->list);
-    if (!takes && shares_host(plan, plan->rank, receiver))
+    if (bringing->holder == plan->rank && !shares_host(plan, plan->rank, receiver))
+        return send_ragged(bringing, receiver);
+    if (receiver != plan->rank)
         return ONWARD_OK;
-    uint64_t length = bringing->is_near ? measure_near(bringing) : 0;
-    int code = !takes ? transport_put(ow->transport, receiver, &length, sizeof length)
-               : bringing->is_near
-                   ? ONWARD_OK
-                   : transport_take(ow->transport, bringing->holder, &length, sizeof length);
-    if (code != ONWARD_OK)
-        return code;
-    if (takes && length > 0 && bringing->is_near && own_state_loan(ow) &&
-        map_near(bringing, length))
+    uint64_t length = measure_near(bringing);
+    if (length > 0 && own_state_loan(bringing->ow) && map_near(bringing, length))
         return ONWARD_OK;
-    uint32_t ranks_on_host = seats_count_workers(plan->seats, ow->host);
-    char *data =
-        takes && length > 0 ? own_state_expect(ow, length, ranks_on_host, &bringing->error) : NULL;
-    if (takes) /* The reader reports a copy that it could not use. */
-        bringing->found = shards_incoming_elements(ow, 0);
-    if (takes && length > 0 && !data) /* A further pass would lack the memory too. */
-        bringing->error.code = ONWARD_ERR_INPUT;
-    return move_ragged(bringing, length, data, receiver);
+    allocate_ragged(bringing, length);
+    for (uint64_t offset = 0; bringing->ragged_data && offset < length; offset += PIECE_BYTES)
+        read_ragged(bringing, length, offset, bringing->ragged_data + offset);
+    return ONWARD_OK;
 }
 
 static uint64_t expected_elements(const struct onward *ow)
@@ -388,7 +468,8 @@ static uint64_t expected_elements(const struct onward *ow)
     return expected;
 }
 
-static int bring_shards(struct bringing *bringing, struct array_part *scratch)
+static int walk_shards(struct bringing *bringing, struct array_part *scratch,
+                       int (*visit_part)(struct portion *), int (*visit_ragged)(struct bringing *))
 {
     const struct copies_plan *plan = bringing->plan;
     int code = ONWARD_OK;
@@ -400,10 +481,23 @@ static int bring_shards(struct bringing *bringing, struct array_part *scratch)
         bringing->source = NULL;
         for (uint32_t i = 0; i < bringing->ow->array_count && code == ONWARD_OK; i++)
             code = bringing->ow->arrays[i].is_ragged
-                       ? bring_ragged(bringing)
-                       : bring_array(bringing, i, &scratch[0], &scratch[1]);
+                       ? visit_ragged(bringing)
+                       : walk_array(bringing, i, &scratch[0], &scratch[1], visit_part);
         copy_close(bringing->source);
     }
+    return code;
+}
+
+/* The first walk sends nothing, so every member meets a bad layout before anybody waits for it. The
+ * change's watchdog bounds the wait. */
+static int bring_shards(struct bringing *bringing, struct array_part *scratch)
+{
+    int code = walk_shards(bringing, scratch, await_part, await_ragged);
+    if (code == ONWARD_OK)
+        code = walk_shards(bringing, scratch, bring_part, bring_ragged);
+    while (code == ONWARD_OK && bringing->awaited > 0)
+        code = transport_take(bringing->ow->transport, &bringing->inbox);
+    transport_close_inbox(bringing->ow->transport, &bringing->inbox);
     return code;
 }
 
@@ -436,11 +530,16 @@ int copies_bring(struct onward *ow, const struct copies_plan *plan)
     struct bringing bringing = {.ow = ow, .plan = plan, .id = plan->state};
     struct array_part *scratch = calloc(2, sizeof *scratch);
     bringing.dense = calloc(1, PIECE_BYTES);
-    bringing.packed = malloc(PIECE_BYTES);
-    bool has_room = scratch && bringing.dense && bringing.packed;
+    bringing.outgoing = calloc(1, MESSAGE_BYTES);
+    bringing.inbox = (struct transport_inbox){.buffer = malloc(MESSAGE_BYTES),
+                                              .room_bytes = MESSAGE_BYTES,
+                                              .take = take_piece,
+                                              .context = &bringing};
+    bool has_room = scratch && bringing.dense && bringing.outgoing && bringing.inbox.buffer;
     int code = has_room ? bring_shards(&bringing, scratch) : ONWARD_ERR_MEMORY;
     free(bringing.dense);
-    free(bringing.packed);
+    free(bringing.outgoing);
+    free(bringing.inbox.buffer);
     free(scratch);
     if (code == ONWARD_ERR_INPUT) /* all members meet the same bad layout, so none waits */
         return code;

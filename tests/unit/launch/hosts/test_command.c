@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "launch/hosts/command.h"
+#include "launch/hosts/host_order.h"
 #include "launch/hosts/places.h"
 #include "run_suite.h"
 
@@ -221,6 +222,32 @@ START_TEST(lets_mpirun_run_an_agent_for_each_host)
 }
 END_TEST
 
+static const struct {
+    uint32_t ranks;
+    const char *before, *listed, *ordered;
+} restarts[] = {
+    {6, "a:2,b:2,c:2,d:2", "a:2,c:2,d:2", "a:2,d:2,c:2"},
+    {3, "a:1,b:1,c:1,d:1,e:1", "c:1,d:1,e:1", "d:1,e:1,c:1"},
+    {3, "a:1,d:1,c:1", "a:1,b:1,c:1,d:1", "a:1,d:1,c:1,b:1"}, /* b is back */
+    {4, "a:2,b:2", "b:2,c:4,d:1,e:1", "d:1,e:1,b:2,c:4"},
+    {3, "a:1,b:1,c:1", "a:2,c:1", "a:2,c:1"}, /* no spare */
+    {3, "a:2,c:1", "a:1,b:1,c:1", "a:1,b:1,c:1"},
+};
+
+START_TEST(fixed_ranks_keep_their_hosts)
+{
+    struct hosts before = {.list = NULL}, hosts = {.list = NULL};
+    ck_assert_int_eq(hosts_parse_list(restarts[_i].before, "", &before, NULL), ONWARD_OK);
+    ck_assert_int_eq(hosts_parse_list(restarts[_i].listed, "", &hosts, NULL), ONWARD_OK);
+    host_order_keep_ranks(&hosts, &before, restarts[_i].ranks);
+    char *text = hosts_text(&hosts);
+    ck_assert_str_eq(text, restarts[_i].ordered);
+    free(text);
+    hosts_clear(&before);
+    hosts_clear(&hosts);
+}
+END_TEST
+
 START_TEST(the_command_outlives_the_subnets)
 {
     char subnets[] = "10.1.0.0/24", **command;
@@ -331,6 +358,7 @@ int main(void)
                         sizeof other_versions / sizeof *other_versions);
     tcase_add_test(tests, the_command_outlives_the_subnets);
     tcase_add_test(tests, lets_mpirun_run_an_agent_for_each_host);
+    LOOP(tests, fixed_ranks_keep_their_hosts, restarts);
     LOOP(tests, finds_shared_networks, networks);
     tcase_add_test(tests, finds_a_place_by_another_name);
     suite_add_tcase(suite, tests);
