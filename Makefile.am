@@ -262,7 +262,7 @@ power_plain_LDADD = $(MPI_LIBS)
 power_plain_SOURCES = examples/power_plain.c examples/power.h
 
 check_PROGRAMS = trial astray heat journal kept orbits paced parts placed placed_elastic power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
-check_PROGRAMS += habits heavy particles worldly writers
+check_PROGRAMS += gathers habits heavy particles worldly writers
 TESTS = $(sim_tests) $(replay_tests) $(script_tests) $(mpi_tests)
 if HAVE_SCALAPACK
 check_PROGRAMS += bare_blacs grid_large ridge_check solve

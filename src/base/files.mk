@@ -13,6 +13,7 @@ libbase_la_SOURCES = \
 	src/base/clock.c \
 	src/base/clock.h \
 	src/base/digests.h \
+	src/base/descriptors.h \
 	src/base/error.c \
 	src/base/error.h \
 	src/base/grow.h \
@@ -32,6 +33,8 @@ libbase_la_SOURCES = \
 	src/base/old_libc.h \
 	src/base/ports.c \
 	src/base/ports.h \
+	src/base/interfaces.c \
+	src/base/interfaces.h \
 	src/base/keeper_call.c \
 	src/base/keeper_call.h \
 	src/base/match.h \

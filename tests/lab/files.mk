@@ -10,6 +10,7 @@ lab_tests = \
 	tests/lab/cut_host.lab \
 	tests/lab/down.lab \
 	tests/lab/fenced.lab \
+	tests/lab/interfaces.lab \
 	tests/lab/mpirun.lab \
 	tests/lab/other_user.lab \
 	tests/lab/plate_host.lab \
@@ -49,6 +50,7 @@ lab_more_tests = \
 	tests/lab/quarantine.lab \
 	tests/lab/script_large.lab \
 	tests/lab/script_sick.lab \
+	tests/lab/script_spare.lab \
 	tests/lab/drill_sick.lab \
 	tests/soak/sickness.lab \
 	tests/lab/in_place.lab \
@@ -92,6 +94,7 @@ lab_more_tests = \
 	tests/lab/undrain.lab \
 	tests/lab/world.lab \
 	tests/lab/wrong_bits.lab \
+	tests/lab/many_hosts.lab \
 	tests/lab/fsdp_points.lab \
 	tests/lab/fsdp_hosts.lab \
 	tests/lab/fsdp_memory.lab

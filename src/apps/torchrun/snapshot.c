@@ -262,6 +262,9 @@ struct fetching {
     size_t *served; /* for each such rank, one more than the last group that it has been given */
     char *fetched;  /* NULL while only the sizes are summed */
     uint64_t bytes; /* of the fetched blobs so far */
+    int32_t *route; /* for one group: the rank that stores the blob, and then its receivers */
+    size_t reach;   /* So many ranks of each route have their blob before this round. */
+    size_t longest_route;
     struct team_transfer *transfers;
     size_t transfer_count;
 };
@@ -276,12 +279,37 @@ static void find_heads(const struct onward *ow, int32_t *heads)
     }
 }
 
-/* Plans one group of equal blobs. Of each host, the first rank that lacks the blob receives it. */
+/* Each rank that has the blob passes it to one more. If the source served all hosts itself, its
+ * connections and its time would grow with the hosts. */
+static void plan_round(struct fetching *fetching, const struct holding *source, size_t length)
+{
+    const int32_t *route = fetching->route;
+    int rank = fetching->ow->role.rank;
+    char *fetched = fetching->fetched + fetching->bytes;
+    for (size_t from = 0, to = fetching->reach; from < fetching->reach && to < length;
+         from++, to++) {
+        if (route[from] == rank)
+            fetching->transfers[fetching->transfer_count++] = (struct team_transfer){
+                route[to], true,
+                from > 0 ? fetched
+                         : (char *)fetching->part + fetching->part->blobs[source->index].offset,
+                source->size};
+        if (route[to] == rank)
+            fetching->transfers[fetching->transfer_count++] =
+                (struct team_transfer){route[from], false, fetched, source->size};
+    }
+}
+
+/* Plans one group of equal blobs. Of each host, one rank that lacks the blob receives it. A route
+ * begins behind its source, so that all hosts share the sending. */
 static void plan_group(struct fetching *fetching, size_t first, size_t count)
 {
     const struct holding *equal = &fetching->all.list[first], *source = find_stored(equal, count);
     int rank = fetching->ow->role.rank;
-    for (const struct holding *each = equal; each < equal + count; each++) {
+    size_t length = 1;
+    fetching->route[0] = source->rank;
+    for (size_t i = 0; i < count; i++) {
+        const struct holding *each = &equal[((size_t)(source - equal) + i) % count];
         int32_t head = fetching->heads[each->rank];
         if (each->rank == rank)
             fetching->roles[each->index] = (struct script_blob_role){each->size,
@@ -292,21 +320,19 @@ static void plan_group(struct fetching *fetching, size_t first, size_t count)
         if (each->is_stored || fetching->served[head] == first + 1)
             continue;
         fetching->served[head] = first + 1;
-        if (fetching->fetched && source->rank == rank)
-            fetching->transfers[fetching->transfer_count++] = (struct team_transfer){
-                each->rank, true,
-                (char *)fetching->part + fetching->part->blobs[source->index].offset, each->size};
-        if (fetching->fetched && each->rank == rank)
-            fetching->transfers[fetching->transfer_count++] = (struct team_transfer){
-                source->rank, false, fetching->fetched + fetching->bytes, each->size};
+        fetching->route[length++] = each->rank;
     }
+    if (length > fetching->longest_route)
+        fetching->longest_route = length;
+    if (fetching->fetched)
+        plan_round(fetching, source, length);
     if (fetching->served[fetching->heads[rank]] == first + 1)
         fetching->bytes += align(equal->size);
 }
 
 static void plan_fetching(struct fetching *fetching)
 {
-    fetching->bytes = 0;
+    fetching->bytes = fetching->transfer_count = 0;
     memset(fetching->served, 0, (size_t)fetching->ow->role.size * sizeof *fetching->served);
     for (size_t first = 0, count; first < fetching->all.count; first += count) {
         count = count_equal(&fetching->all, first);
@@ -354,10 +380,14 @@ static int fetch(struct snapshot *snapshot, struct fetching *fetching, const str
         mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, snapshot->fetched_fd, 0);
     if (fetching->fetched == MAP_FAILED)
         return error_set_errno(&ow->error, ONWARD_ERR_MEMORY, errno, "the tensors of other ranks");
-    plan_fetching(fetching);
+    bool is_done = true;
+    for (fetching->reach = 1; is_done && fetching->reach < fetching->longest_route;
+         fetching->reach *= 2) {
+        plan_fetching(fetching);
+        is_done = team_exchange(team, fetching->transfers, fetching->transfer_count);
+    }
     /* A script also reads the blobs that other ranks of its host receive. */
-    bool is_done = team_exchange(team, fetching->transfers, fetching->transfer_count) &&
-                   team_max(team, &nothing, 1);
+    is_done = is_done && team_max(team, &nothing, 1);
     munmap(fetching->fetched, bytes);
     return is_done ? write_roles(snapshot, fetching->part, fetching->roles, &ow->error)
                    : ONWARD_ERR_LOST;
@@ -377,9 +407,11 @@ int snapshot_restore(struct snapshot *snapshot, struct onward *ow, const struct 
     fetching.roles = begin_roles(part, NULL);
     fetching.heads = calloc((size_t)ow->role.size, sizeof *fetching.heads);
     fetching.served = calloc((size_t)ow->role.size, sizeof *fetching.served);
+    fetching.route = calloc((size_t)ow->role.size + 1, sizeof *fetching.route);
     fetching.transfers = calloc(2 * fetching.all.count + 1, sizeof *fetching.transfers);
     if (code == ONWARD_OK)
-        code = fetching.roles && fetching.heads && fetching.served && fetching.transfers
+        code = fetching.roles && fetching.heads && fetching.served && fetching.route &&
+                       fetching.transfers
                    ? fetch(snapshot, &fetching, team)
                    : error_set(&ow->error, ONWARD_ERR_MEMORY,
                                "no memory to fetch the tensors of other ranks");
@@ -387,6 +419,7 @@ int snapshot_restore(struct snapshot *snapshot, struct onward *ow, const struct 
     free(fetching.roles);
     free(fetching.heads);
     free(fetching.served);
+    free(fetching.route);
     free(fetching.transfers);
     return code;
 }

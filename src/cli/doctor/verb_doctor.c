@@ -12,7 +12,9 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "base/interfaces.h"
 #include "base/say.h"
+#include "base/words.h"
 #include "cli/base/options.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/rehearsal.h"
@@ -179,6 +181,28 @@ static void check_network(struct doctor *doctor)
                  "%s%smessages between hosts go over %s", devices, *devices ? "; " : "", way);
 }
 
+static void check_interfaces(struct doctor *doctor)
+{
+    char text[200];
+    struct words words = words_start(text, sizeof text);
+    struct interface list[INTERFACES_MAX];
+    const char *preferred = getenv(INTERFACES_VARIABLE);
+    uint32_t count = interfaces_find(list);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!strncmp(list[i].name, "enx", 3) ||
+            !strncmp(list[i].name, "wlx", 3)) /* with a MAC address */
+            hiding_add(&doctor->hiding, HIDDEN_NAME, list[i].name);
+        words_add(&words, "%s%s", i ? ", " : "", list[i].name);
+        if (list[i].megabits_per_s > 0)
+            words_add(&words, " (%g Gbit/s)", list[i].megabits_per_s / 1e3);
+    }
+    doctor_check(doctor, "copies", false,
+                 !preferred || !*preferred ||
+                     (count > 0 && interfaces_is_preferred(list->name, preferred)),
+                 "name one of these in " INTERFACES_VARIABLE,
+                 "reach this host by the first that works of: %s", count > 0 ? text : "lo");
+}
+
 static void check_machine(struct doctor *doctor)
 {
     char path[PATH_MAX];
@@ -192,6 +216,7 @@ static void check_machine(struct doctor *doctor)
     doctor_check(doctor, "train", false, has_train, "build with BLAS to have onward train",
                  "%.200s", has_train ? path : error.text);
     check_network(doctor);
+    check_interfaces(doctor);
     check_directory(doctor, "local", "/dev/shm", "mount a tmpfs on /dev/shm");
     check_run_directory(doctor);
 }

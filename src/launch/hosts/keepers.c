@@ -7,14 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/descriptors.h"
 #include "base/shield.h"
 #include "host/keeper/daemon_agent.h"
 
-enum { FDS_PER_LINK = 3, FDS_PER_HOST = 5, OTHER_FDS = 256, RETRY_MS = 10, MOST_REPEATS = 3 };
+enum { FDS_PER_LINK = 3, FDS_PER_HOST = 5, RETRY_MS = 10, MOST_REPEATS = 3 };
 
 static const double kill_limit_s = 5, exit_limit_s = 1;
 
@@ -206,20 +206,9 @@ static void fail(struct keepers *keepers, uint32_t host)
     keepers->listener.failed(keepers->listener.context, host);
 }
 
-/* The usual limit of 1,024 descriptors would end at 200 hosts. */
-static void allow_descriptors(const struct places *places)
-{
-    struct rlimit limit;
-    rlim_t needed = (rlim_t)places->count * FDS_PER_HOST + OTHER_FDS;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= needed)
-        return;
-    limit.rlim_cur = needed < limit.rlim_max ? needed : limit.rlim_max;
-    setrlimit(RLIMIT_NOFILE, &limit); /* Otherwise the start of an agent reports the lack. */
-}
-
 static void start(struct keepers *keepers, uint32_t host)
 {
-    allow_descriptors(keepers->places);
+    descriptors_allow((rlim_t)keepers->places->count * FDS_PER_HOST);
     if (!link_start(keepers->links[host], keepers->places, &keepers->places->list[host],
                     keepers->detect_s))
         fail(keepers, host);

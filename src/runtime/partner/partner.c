@@ -6,8 +6,6 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <ifaddrs.h>
-#include <net/if.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,21 +23,12 @@ enum { BACKLOG = 1024, STOP_LIMIT_S = 2 };
 /* Collects this host's IPv4 addresses that other hosts may reach. */
 static void find_addresses(struct partner_address *address)
 {
-    struct ifaddrs *list = NULL;
-    if (getifaddrs(&list) != 0)
-        return;
-    for (const struct ifaddrs *entry = list; entry && address->count < PARTNER_MAX_ADDRESSES;
-         entry = entry->ifa_next) {
-        struct sockaddr_in in;
-        if (!entry->ifa_addr || entry->ifa_addr->sa_family != AF_INET ||
-            !(entry->ifa_flags & IFF_UP) || (entry->ifa_flags & IFF_LOOPBACK))
-            continue;
-        memcpy(&in, entry->ifa_addr, sizeof in);
-        address->hosts[address->count++] = in.sin_addr.s_addr;
-    }
+    struct interface list[INTERFACES_MAX];
+    address->count = (uint16_t)interfaces_find(list);
+    for (int i = 0; i < address->count; i++)
+        address->hosts[i] = list[i].address;
     if (address->count == 0) /* without a network, all members are on this machine */
         address->hosts[address->count++] = htonl(INADDR_LOOPBACK);
-    freeifaddrs(list);
 }
 
 static int open_port(struct partner *partner, struct error *error)

@@ -14,14 +14,15 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "base/interfaces.h"
 #include "store/checkpoint/copy.h"
 
-enum { PARTNER_MAX_ADDRESSES = 4, PARTNER_MAX_RECEIVERS = 8 };
+enum { PARTNER_MAX_ADDRESSES = INTERFACES_MAX, PARTNER_MAX_RECEIVERS = 8 };
 
 /* Where a member receives copies. A `count` of 0 means that it receives none. */
 struct partner_address {
     uint64_t token;
-    uint32_t hosts[PARTNER_MAX_ADDRESSES]; /* IPv4, in network order */
+    uint32_t hosts[PARTNER_MAX_ADDRESSES]; /* IPv4, in network order, the best first */
     uint16_t port, count;
 };
 

@@ -15,7 +15,7 @@
 #include "base/clock.h"
 #include "runtime/partner/partner_wire.h"
 
-enum { CONNECT_LIMIT_MS = 2000, CHUNK_BYTES = 1 << 20 };
+enum { CONNECT_LIMIT_MS = 2000, ROUTE_LIFE_S = 600, CHUNK_BYTES = 1 << 20 };
 
 static bool await_connection(int fd)
 {
@@ -91,13 +91,19 @@ static bool send_whole(int fd, int file, uint64_t bytes)
     return send_file(fd, file, bytes) && hear_yes(fd, partner_copy_limit_s(bytes));
 }
 
-/* Tries the receiver's addresses until a process accepts the token. */
-static bool deliver(struct partner *partner, const struct partner_order *order,
-                    const struct partner_address *to, struct partner_head *head, int file)
+/* Tries the receiver's addresses until a process accepts the token. An address that leads nowhere
+ * costs seconds, so the next copies begin with the one that has answered. */
+static bool deliver(struct partner *partner, const struct partner_order *order, uint32_t receiver,
+                    struct partner_head *head, int file)
 {
+    const struct partner_address *to = &order->to[receiver];
+    struct partner_route *route = &partner->routes[receiver];
+    int count = to->count < PARTNER_MAX_ADDRESSES ? to->count : PARTNER_MAX_ADDRESSES;
+    if (route->token != to->token || route->index >= count || clock_now_s() > route->until_s)
+        *route = (struct partner_route){to->token, 0, clock_now_s() + ROUTE_LIFE_S};
     head->token = to->token;
-    for (int i = 0; i < to->count && i < PARTNER_MAX_ADDRESSES; i++) {
-        int fd = connect_to(to, i);
+    for (int i = 0; i < count; i++, route->index = (route->index + 1) % count) {
+        int fd = connect_to(to, route->index);
         if (fd < 0)
             continue;
         bool is_right =
@@ -129,7 +135,7 @@ static bool send_copy(struct partner *partner, const struct partner_order *order
     head.bytes = fstat(file, &status) == 0 ? (uint64_t)status.st_size : 0;
     bool is_done = head.bytes > 0;
     for (uint32_t i = 0; i < order->to_count && is_done; i++)
-        is_done = deliver(partner, order, &order->to[i], &head, file);
+        is_done = deliver(partner, order, i, &head, file);
     close(file);
     return is_done;
 }

@@ -45,6 +45,11 @@ struct partner {
     pthread_mutex_t placing; /* held while a received copy is renamed */
     atomic_bool ended;
     pthread_t receiver, sender;
+    struct partner_route {
+        uint64_t token;
+        int index;                   /* of the address that this receiver has answered at */
+        double until_s;              /* Then the better addresses are tried again. */
+    } routes[PARTNER_MAX_RECEIVERS]; /* the sender's alone */
 
     pthread_mutex_t mutex; /* guards the fields below */
     pthread_cond_t changed;

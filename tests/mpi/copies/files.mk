@@ -1,5 +1,6 @@
 mpi_tests += \
 	tests/mpi/copies/bad_copy.mpi \
+	tests/mpi/copies/connections.mpi \
 	tests/mpi/copies/host_copies.mpi \
 	tests/mpi/copies/left_copies.mpi \
 	tests/mpi/copies/local_copy.mpi \

@@ -217,6 +217,21 @@ START_TEST(those_who_send_at_once_all_arrive)
 }
 END_TEST
 
+START_TEST(the_fastest_interface_comes_first_unless_another_is_preferred)
+{
+    struct interface list[12] = {
+        {"eno1", 1, 1000}, {"tun0", 2, 0}, {"ib0", 3, 100000}, {"ib1", 4, 100000}};
+    ck_assert_uint_eq(interfaces_order(list, 4, NULL), 4);
+    ck_assert(list[0].address == 3 && list[1].address == 4 && list[2].address == 1);
+    interfaces_order(list, 4, ",tun,ib1,");
+    ck_assert(list[0].address == 2 && list[1].address == 4 && list[2].address == 3);
+    for (uint32_t i = 4; i < 12; i++)
+        list[i] = (struct interface){"rail", i + 1, 400000};
+    ck_assert_uint_eq(interfaces_order(list, 12, ""), INTERFACES_MAX);
+    ck_assert(list[0].address == 5 && list[INTERFACES_MAX - 1].address == 2);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("partner");
@@ -228,6 +243,7 @@ int main(void)
     tcase_add_test(all, what_finds_no_room_is_not_begun);
     tcase_add_test(all, who_says_nothing_keeps_nobody_out);
     tcase_add_test(all, those_who_send_at_once_all_arrive);
+    tcase_add_test(all, the_fastest_interface_comes_first_unless_another_is_preferred);
     suite_add_tcase(suite, all);
     return run_suite(suite);
 }
