@@ -96,7 +96,10 @@ static int restore(struct line *line)
     int code = load(line, is_to_restore);
     for (struct row *row = table_next(outputs, NULL), *next; row && !is_complete; row = next) {
         next = table_next(outputs, row);
-        if (((const struct output *)row->value)->rank != LAUNCHER_RANK)
+        const struct output *output = row->value;
+        /* The commands beside a training make their folders again, and may fail if these exist. */
+        if (output->rank != LAUNCHER_RANK || line->call->begins_anew ||
+            (line->index.has_ranks && S_ISDIR(output->mode)))
             table_remove(outputs, row);
     }
     if (code == ONWARD_OK)

@@ -24,6 +24,7 @@ struct line_call {
     enum line_action action;
     const char *run_directory;
     bool is_complete;
+    bool begins_anew;     /* The task has no state, so the script's cleaning is right. */
     bool has_own_restart; /* The program goes on from its own files, wherever these lie. */
     bool takes_new_inputs;
     bool avoids_links; /* A later command may refuse a file with a second link. */

@@ -294,6 +294,7 @@ static int begin(const struct task_record *record, struct error *error)
         transcript_forget(outputs.run);
     if (!start_is_world(record))
         list_named_paths(record);
+    call->begins_anew = !goes_on;
     call->action = LINE_BEGIN;
     int code = line_files_call(*call, error);
     return code == ONWARD_OK && call->is_complete ? restore_on_nodes(record->agent, error) : code;
