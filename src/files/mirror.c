@@ -72,7 +72,7 @@ int64_t mirror_given_size(const struct output *output)
 }
 
 /* The script is going to write such a file again in the next allocation, and in place. */
-static void look_for_given(const char *path)
+void mirror_look_for_given(const char *path)
 {
     char name[MIRROR_NAME_BYTES], mark[PATH_MAX];
     struct stat status;
@@ -91,7 +91,7 @@ void mirror_add_entry(enum entry_kind kind, const char *path, const char *other,
     if (!files.job.is_on || !entry_changes_file(kind))
         return;
     if (kind == ENTRY_LENGTH)
-        look_for_given(path);
+        mirror_look_for_given(path);
     if (files.progress && files.pid != files.progress->rank.pid) {
         files.progress->child_entries++;
         return;

@@ -35,6 +35,8 @@ void mirror_note(const struct bytes *record);
 bool mirror_lend(const char *path, const char *blob);
 /* Returns the size that the script had given the file before the task wrote to it, or -1. */
 int64_t mirror_given_size(const struct output *output);
+/* Notes that size. Call this before the line appends to the file. */
+void mirror_look_for_given(const char *path);
 /* Returns whether the file begins with the copy, as far as the copy's last bytes tell. */
 bool mirror_has_grown(const char *path, const char *copy, int64_t copy_size);
 
