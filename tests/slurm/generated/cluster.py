@@ -142,6 +142,7 @@ class Run:
                 goals = self.slow_down(strikes[number:])
             self.wait("the end", lambda: self.record.state in ENDS)
         except Fault:
-            self.note(call(SLURM, "login", f"squeue -s -j {self.id}; scancel {self.id}", check=False))
+            nodes = f"sinfo -N -p {self.partition} -O NodeList,StateComplete,CPUsState,AllocMem,Reason"
+            self.note(call(SLURM, "login", f"{nodes}; squeue -sj {self.id}; scancel {self.id}", check=False))
             raise
         return self.record
