@@ -144,4 +144,16 @@ END
     [ "$(xargs <"$1.nodes")" = 'n0 n0 n0' ] || fail "the lines ran on $(xargs <"$1.nodes")"
 }
 
-each_case alone gpus spare waits requeues shared headless
+# A line in a subshell is not alone, and does not wait for the first node.
+subshell() {
+    submit "$1" -N 2 -n 2 -c 2 <<END
+[ -n "\$BASH" ] || exec bash "\$0"
+(until [ -e $1b.steps ]; do sleep 0.2; done && onward srun --task $1a -N 1 -n 1 ./count $1a) &
+onward srun --task $1b -N 1 -n 1 -r 0 ./count $1b &
+wait
+END
+    counts_on "$1a"
+    completes 0
+}
+
+each_case alone subshell gpus spare waits requeues shared headless

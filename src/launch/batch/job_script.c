@@ -7,7 +7,6 @@
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/ptrace.h>
@@ -50,13 +49,14 @@ bool job_script_waits(void)
     return script_pid > 0 && script_pid != getpid();
 }
 
-/* The kernel lists the oldest child first. */
+/* The last command of a subshell with & looks like one in the foreground, but has siblings. */
 bool job_script_has_one_line(void)
 {
-    char name[48], children[32] = "";
+    char name[48], children[32] = "", own[32];
     snprintf(name, sizeof name, "task/%d/children", (int)script_pid);
     process_read_file(script_pid, name, children, sizeof children - 1);
-    return !is_in_background && atol(children) == getpid();
+    snprintf(own, sizeof own, "%d ", (int)getpid());
+    return !is_in_background && !strcmp(children, own);
 }
 
 static sigset_t list_warnings(void)
