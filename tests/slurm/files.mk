@@ -1,7 +1,7 @@
 # slurm_tests: jobs of a real Slurm on the lab's hosts, shell scripts tests/slurm/NAME.slurm, run by
 # `make check-slurm'. They need root and Debian's slurm-wlm and munge, and skip elsewhere.
 # slurm_quick_tests: the shortest of them, by `make check-slurm-quick' alone.
-slurm_quick_tests = tests/slurm/quick.slurm tests/slurm/job_script.slurm tests/slurm/srun.slurm
+slurm_quick_tests = tests/slurm/quick.slurm tests/slurm/job_script.slurm tests/slurm/srun.slurm tests/slurm/generated_quick.slurm
 # The longest come first, since several run at once.
 slurm_tests = \
 	tests/slurm/generated.slurm \
