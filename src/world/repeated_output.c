@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/stream_files.h"
 #include "files/job.h"
 #include "files/journal.h"
@@ -16,7 +17,7 @@
 enum { STREAMS = 2, TAIL_BYTES = 1 << 20, LAST_WORDS_BYTES = 4096 };
 
 struct stream {
-    char own_log[PATH_MAX]; /* its log on this node's own disk, or "" */
+    char own_log[PATH_MAX]; /* a log that may have lost lines which were shown, or "" */
     off_t unlogged;         /* where the lines behind the newest note begin in `muted` */
     int real, muted;
     off_t held;  /* where the interrupted step's lines begin in `muted` */
@@ -45,18 +46,37 @@ static char *read_text(int fd, off_t from, off_t to)
     return text;
 }
 
-static char *read_shown(const struct stream_files *found, int fd)
+static char *read_tail(const char *path)
 {
-    char path[PATH_MAX];
-    int log = found->count > 0 ? open(found->at[0].path, O_RDONLY | O_CLOEXEC) : -1;
-    for (; log < 0 && fd >= STDOUT_FILENO && job_path(path, JOB_FILES_TRANSCRIPT, fd); fd--)
-        log = open(path, O_RDONLY | O_CLOEXEC);
+    int log = open(path, O_RDONLY | O_CLOEXEC);
     if (log < 0)
         return NULL;
     off_t size = lseek(log, 0, SEEK_END);
     char *text = read_text(log, size - TAIL_BYTES, size);
     close(log);
     return text;
+}
+
+static bool has_programs_line(const char *text)
+{
+    static const char *const others[] = {"onward: ", "warning: ", "srun: ", "slurmstepd", NULL};
+    for (; begins_with_any(text, others); text += *text != '\0')
+        text += strcspn(text, "\n");
+    return *text != '\0';
+}
+
+/* Returns NULL if the lines go where this rank cannot read them, as under `srun --output`. */
+static char *read_shown(const struct stream_files *found, int fd)
+{
+    char path[PATH_MAX], *text = NULL;
+    for (; found->has_reader && !text && fd >= STDOUT_FILENO &&
+           job_path(path, JOB_FILES_TRANSCRIPT, fd);
+         fd--)
+        text = read_tail(path);
+    if (text && has_programs_line(text) && (found->count == 0 || output.begins_anew))
+        return text;
+    free(text);
+    return found->count > 0 ? read_tail(found->at[0].path) : NULL;
 }
 
 /* After `onward resume --from` the user expects to see the steps again. */
@@ -103,9 +123,10 @@ void repeated_output_begin(bool restores)
         stream_files_find(STDOUT_FILENO + i, &found);
         output.streams[i].shown = restores ? read_shown(&found, STDOUT_FILENO + i) : NULL;
         for (int k = 0; k < found.count; k++)
-            if (entry_host(found.at[k].path))
+            if (entry_host(found.at[k].path) || (output.begins_anew && found.has_reader))
                 path_join(output.streams[i].own_log, found.at[k].path, "");
     }
+    output.begins_anew &= output.streams[0].shown != NULL;
     if (output.mark && restores && open_stream(&output.streams[0], STDOUT_FILENO) &&
         open_stream(&output.streams[1], STDERR_FILENO))
         output.state = MUTED;
@@ -165,6 +186,22 @@ static void unmute(struct stream *stream, int fd, off_t from)
     free(stream->shown);
 }
 
+/* The log of a tee has begun anew, while the job's log still has the lines that are left out. */
+static void fill_new_log(const struct stream *stream)
+{
+    char *skipped = read_text(stream->muted, 0, skip_shown(stream)),
+         *logged = read_tail(stream->own_log);
+    bool lacks =
+        skipped && logged && !memmem(logged, strlen(logged), skipped, strcspn(skipped, "\n"));
+    int log = lacks ? open(stream->own_log, O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
+    if (log >= 0) {
+        write_all(log, skipped, strlen(skipped)); /* tee reports a full disk. */
+        close(log);
+    }
+    free(skipped);
+    free(logged);
+}
+
 static void show(void)
 {
     if (output.state == SHOWN)
@@ -174,6 +211,8 @@ static void show(void)
     for (int i = 0; i < STREAMS; i++) {
         struct stream *stream = &output.streams[i];
         off_t last = lseek(stream->muted, 0, SEEK_END) - LAST_WORDS_BYTES;
+        if (output.begins_anew)
+            fill_new_log(stream);
         unmute(stream, STDOUT_FILENO + i,
                output.state == HELD || output.begins_anew ? skip_shown(stream)
                : last > 0                                 ? last

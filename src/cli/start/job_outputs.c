@@ -289,7 +289,7 @@ static int begin(const struct task_record *record, struct error *error)
     /* A program with the block leaves out the lines that a log has, also if it begins anew. */
     bool has_block = access(line_files_path(path, outputs.run, "shown.0"), F_OK) == 0;
     if (outputs.has_transcript && (goes_on || has_block))
-        transcript_replay(outputs.run, batch_job(), goes_on);
+        transcript_replay(outputs.run, batch_job());
     else if (outputs.has_transcript)
         transcript_forget(outputs.run);
     if (!start_is_world(record))

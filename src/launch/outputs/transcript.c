@@ -238,7 +238,7 @@ static void adopt_older_copy(const struct stream *stream)
 }
 
 /* Both streams may end in one file, so all files are judged before the first one is written. */
-void transcript_replay(const char *run, const char *job, bool is_needed)
+void transcript_replay(const char *run, const char *job)
 {
     int count = describe_streams(run, job);
     void (*handler)(int) = signal(SIGPIPE, SIG_IGN);
@@ -248,14 +248,10 @@ void transcript_replay(const char *run, const char *job, bool is_needed)
         if (stream->files.count > 0 && access(stream->path, F_OK) != 0)
             adopt_older_copy(stream);
         json_t *record = load_record(stream);
-        for (int i = 0; i < stream->files.count; i++) {
+        for (int i = 0; i < stream->files.count; i++)
             stream->lacks[i] = lacks_transcript(stream, &stream->files.at[i], record);
-            is_needed |= stream == streams && !stream->lacks[i];
-        }
         json_decref(record);
     }
-    if (!is_needed)
-        transcript_forget(run);
     for (const struct stream *stream = streams; stream < streams + count; stream++)
         if (size_of(stream->path) > 0)
             replay(stream);

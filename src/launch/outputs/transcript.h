@@ -8,9 +8,8 @@
 
 #include <stdbool.h>
 
-/* A failure of any call is a warning. `job` is the ID of the present job. A transcript that is not
- * needed is forgotten, unless a log still has its lines. */
-void transcript_replay(const char *run, const char *job, bool is_needed);
+/* A failure of any call is a warning. `job` is the ID of the present job. */
+void transcript_replay(const char *run, const char *job);
 /* The task begins anew, and prints all lines again. */
 void transcript_forget(const char *run);
 
