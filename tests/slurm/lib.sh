@@ -82,7 +82,9 @@ nothing_runs() {
     done
 }
 no_job_on() { ! on "$1" "pgrep -a -x 'slurmstepd|prted|prterun|mpirun|trial|onward|onward-host|onward-keeper|onward-relay|srun'" >"$work/still-$1.log"; }
-node_is() { [ "$(at_login sinfo -h -p main -n "$1" -o %T | tr -d '*')" = "$2" ]; } # NODE STATE
+# node_is NODE STATE: it lists all nodes, because slurmctld counts the allocated cores only then.
+# With `-n NODE', sinfo goes on calling a dead node "mixed".
+node_is() { at_login sinfo -hN -p main -o %N=%T | tr -d '*' | grep -qxF "$1=$2"; }
 is_pending() { [ "$(record "$1" JobState)" = PENDING ]; }
 # at_once JOB: one that was put back into the queue starts in the next second; Slurm would hold it back for two
 # minutes. In the second in which it was put back slurmd takes it for the one that was killed, and ends it.
