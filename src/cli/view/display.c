@@ -3,6 +3,7 @@
 #include "cli/view/display.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -81,8 +82,16 @@ void display_warning(struct display *display, const char *text)
     display_output(display, STDERR_FILENO, text, strlen(text));
 }
 
+/* A job step writes to the same log, and must not come between a line and its end. */
 void display_output(struct display *display, int fd, const char *text, size_t bytes)
 {
+    char line[PIPE_BUF];
+    if (bytes < sizeof line) {
+        memcpy(line, text, bytes);
+        line[bytes] = '\n';
+        display_bytes(display, fd, line, bytes + 1);
+        return;
+    }
     display_bytes(display, fd, text, bytes);
     display_bytes(display, fd, "\n", 1);
 }
