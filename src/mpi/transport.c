@@ -84,16 +84,17 @@ static int create_handler(struct transport *transport, struct error *error)
 
 static int duplicate_base(struct transport *transport, MPI_Comm base, struct error *error)
 {
-    /* Any member may become the controller, which hears from all. Over TCP that takes a socket for
-     * each member and network. */
-    enum { SOCKETS_PER_MEMBER = 4 };
-    MPI_Comm_size(base, &transport->size);
-    descriptors_allow((rlim_t)transport->size * SOCKETS_PER_MEMBER);
     int code = MPI_Comm_dup(base, &transport->control);
     if (code != MPI_SUCCESS)
         return transport_fail_mpi(error, "MPI_Comm_dup", code);
     MPI_Comm_set_errhandler(transport->control, transport->handler);
     MPI_Comm_rank(transport->control, &transport->rank);
+    /* Asking `base` would count as the program's own look at its world, which rules out spawns. */
+    MPI_Comm_size(transport->control, &transport->size);
+    /* Any member may become the controller, which hears from all. Over TCP that takes a socket for
+     * each member and network. */
+    enum { SOCKETS_PER_MEMBER = 4 };
+    descriptors_allow((rlim_t)transport->size * SOCKETS_PER_MEMBER);
     return ONWARD_OK;
 }
 
