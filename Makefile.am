@@ -163,7 +163,7 @@ endif
 include src/apps/farm/files.mk
 
 include src/apps/gang/files.mk
-include src/apps/torchrun/files.mk
+include src/fixed_ranks/files.mk
 include src/block/files.mk
 
 include python/files.mk

@@ -1,15 +1,15 @@
 /* member_link.h - a rank's end of the socket to its member, in a job step.
  *
- * apps/torchrun/protocol.h has the messages. If the member goes away, no function returns: the
+ * fixed_ranks/protocol.h has the messages. If the member goes away, no function returns: the
  * keeper is about to kill the whole step, and an exit would let a shell run its next command. */
 #ifndef BLOCK_MEMBER_LINK_H
 #define BLOCK_MEMBER_LINK_H
 
 #include <limits.h>
 
-#include "apps/torchrun/protocol.h"
-#include "apps/torchrun/step_counter.h"
 #include "base/error.h"
+#include "fixed_ranks/protocol.h"
+#include "fixed_ranks/step_counter.h"
 #include "host/programs/wire.h"
 
 struct member_link {

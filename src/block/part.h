@@ -6,7 +6,7 @@
 #ifndef BLOCK_PART_H
 #define BLOCK_PART_H
 
-#include "apps/torchrun/protocol.h"
+#include "fixed_ranks/protocol.h"
 #include "host/programs/wire.h"
 #include "world/items.h"
 

@@ -1,4 +1,4 @@
-"""The script's end of the socket to its member. src/apps/torchrun/protocol.h describes the messages."""
+"""The script's end of the socket to its member. src/fixed_ranks/protocol.h describes the messages."""
 import contextlib
 import json
 import os

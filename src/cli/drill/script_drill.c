@@ -19,11 +19,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "apps/torchrun/protocol.h"
 #include "base/process/child.h"
 #include "base/say.h"
 #include "cli/drill/masked_text.h"
 #include "cli/drill/output_files.h"
+#include "fixed_ranks/protocol.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/script_record.h"

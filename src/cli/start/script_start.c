@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "apps/torchrun/protocol.h"
+#include "fixed_ranks/protocol.h"
 #include "launch/programs/find.h"
 #include "launch/programs/python_use.h"
 

@@ -1,5 +1,5 @@
 /* placement.c - see placement.h. */
-#include "apps/torchrun/placement.h"
+#include "fixed_ranks/placement.h"
 
 #include <stdio.h>
 #include <string.h>

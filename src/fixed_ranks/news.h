@@ -1,11 +1,11 @@
 /* news.h - passes a script's warnings and wishes on to the launcher
  * (launch/supervise/script_news.h). */
-#ifndef TORCHRUN_NEWS_H
-#define TORCHRUN_NEWS_H
+#ifndef FIXED_RANKS_NEWS_H
+#define FIXED_RANKS_NEWS_H
 
 #include <stdbool.h>
 
-#include "apps/torchrun/protocol.h"
+#include "fixed_ranks/protocol.h"
 #include "onward.h"
 
 /* `what` is "warning", "unsaved", "restart" or "end". Waits a moment for the launcher's answer, so

@@ -11,7 +11,7 @@
  * The script waits for no other rank here, so onward adds no barrier to its steps. A rank with the
  * block passes most steps without asking (step_counter.h). The members then trail the slowest rank,
  * and meet only at the steps at which they happen to look. */
-#include "apps/torchrun/member.h"
+#include "fixed_ranks/member.h"
 
 #include <jansson.h>
 #include <signal.h>
@@ -21,12 +21,12 @@
 #include <unistd.h>
 
 #include "apps/gang/gang_address.h"
-#include "apps/torchrun/news.h"
-#include "apps/torchrun/placement.h"
-#include "apps/torchrun/protocol.h"
-#include "apps/torchrun/room.h"
-#include "apps/torchrun/snapshot.h"
 #include "base/say.h"
+#include "fixed_ranks/news.h"
+#include "fixed_ranks/placement.h"
+#include "fixed_ranks/protocol.h"
+#include "fixed_ranks/room.h"
+#include "fixed_ranks/snapshot.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
 #include "runtime/state/state.h"

@@ -1,5 +1,5 @@
 /* retries.c - see retries.h. Each rank that finds a difference writes the same file. */
-#include "apps/torchrun/retries.h"
+#include "fixed_ranks/retries.h"
 
 #include <stdlib.h>
 

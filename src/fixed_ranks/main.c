@@ -1,8 +1,8 @@
 /* main.c - onward-torchrun: one member of a task of `onward torchrun`. The task has fixed ranks, as
  * with onward_world.h, and each worker runs the script of one rank (doc/developers/scripts.md). */
 #include "apps/gang/gang_options.h"
-#include "apps/torchrun/member.h"
 #include "base/say.h"
+#include "fixed_ranks/member.h"
 #include "runtime/rounds.h"
 #include "runtime/state/host_room.h"
 #include "runtime/state/state.h"

@@ -1,5 +1,5 @@
 /* step_rank.c - see step_rank.h. */
-#include "apps/torchrun/step_rank.h"
+#include "fixed_ranks/step_rank.h"
 
 #include <errno.h>
 #include <stdlib.h>

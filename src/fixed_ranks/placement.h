@@ -1,6 +1,6 @@
 /* placement.h - gives a member torchrun's numbers, from the hosts that the ranks are on. */
-#ifndef TORCHRUN_PLACEMENT_H
-#define TORCHRUN_PLACEMENT_H
+#ifndef FIXED_RANKS_PLACEMENT_H
+#define FIXED_RANKS_PLACEMENT_H
 
 #include "apps/gang/gang.h"
 #include "runtime/member/handle.h"

@@ -1,5 +1,5 @@
 /* snapshot_files.c - see snapshot_files.h. */
-#include "apps/torchrun/snapshot_files.h"
+#include "fixed_ranks/snapshot_files.h"
 
 #include <errno.h>
 #include <fcntl.h>

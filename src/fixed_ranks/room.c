@@ -1,5 +1,5 @@
 /* room.c - see room.h. */
-#include "apps/torchrun/room.h"
+#include "fixed_ranks/room.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,8 +4,8 @@
  * the runtime has removed that name, the file is free for the next snapshot. Its pages stay
  * reserved, mapped and pinned meanwhile. A file in the run directory becomes a checkpoint's shard,
  * and serves only once. */
-#ifndef TORCHRUN_SNAPSHOT_FILES_H
-#define TORCHRUN_SNAPSHOT_FILES_H
+#ifndef FIXED_RANKS_SNAPSHOT_FILES_H
+#define FIXED_RANKS_SNAPSHOT_FILES_H
 
 #include <limits.h>
 

@@ -2,8 +2,8 @@
  *
  * A step of a simulation may take microseconds, which is less than a message. So the rank asks its
  * member only at a step that may have to be saved, and the member reads of the others here. */
-#ifndef TORCHRUN_STEP_COUNTER_H
-#define TORCHRUN_STEP_COUNTER_H
+#ifndef FIXED_RANKS_STEP_COUNTER_H
+#define FIXED_RANKS_STEP_COUNTER_H
 
 #include <stdatomic.h>
 #include <stddef.h>

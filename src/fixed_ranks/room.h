@@ -5,11 +5,11 @@
  *
  * A large state has two files for each rank. One holds the newest copy. The other one takes the
  * next snapshot, once all partners have that copy and no checkpoint reads the file any more. */
-#ifndef TORCHRUN_ROOM_H
-#define TORCHRUN_ROOM_H
+#ifndef FIXED_RANKS_ROOM_H
+#define FIXED_RANKS_ROOM_H
 
-#include "apps/torchrun/protocol.h"
-#include "apps/torchrun/snapshot_files.h"
+#include "fixed_ranks/protocol.h"
+#include "fixed_ranks/snapshot_files.h"
 #include "mpi/team_calls.h"
 
 struct room {

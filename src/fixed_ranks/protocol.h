@@ -1,7 +1,7 @@
 /* protocol.h - what the launcher, a member and its script say to each other. The messages have the
  * form of host/programs/wire.h. python/onward/_script/member.py has the same numbers. */
-#ifndef TORCHRUN_PROTOCOL_H
-#define TORCHRUN_PROTOCOL_H
+#ifndef FIXED_RANKS_PROTOCOL_H
+#define FIXED_RANKS_PROTOCOL_H
 
 #include <stdint.h>
 

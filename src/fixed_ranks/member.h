@@ -1,9 +1,9 @@
 /* member.h - one worker of `onward torchrun`: follows its script from step to step. */
-#ifndef TORCHRUN_MEMBER_H
-#define TORCHRUN_MEMBER_H
+#ifndef FIXED_RANKS_MEMBER_H
+#define FIXED_RANKS_MEMBER_H
 
-#include "apps/torchrun/rank_process.h"
-#include "apps/torchrun/retries.h"
+#include "fixed_ranks/rank_process.h"
+#include "fixed_ranks/retries.h"
 #include "runtime/member/handle.h"
 
 /* Call this once the worker has its role. Returns when the task has ended, and the script is gone.

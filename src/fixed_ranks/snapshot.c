@@ -1,5 +1,5 @@
 /* snapshot.c - see snapshot.h. */
-#include "apps/torchrun/snapshot.h"
+#include "fixed_ranks/snapshot.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,7 +9,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "apps/torchrun/protocol.h"
+#include "fixed_ranks/protocol.h"
 #include "runtime/state/host_room.h"
 #include "store/io/file.h"
 #include "store/io/hash.h"

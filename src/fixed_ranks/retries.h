@@ -8,8 +8,8 @@
  * A doubt leads to attempt 1, and only a proof beyond it (python/onward/_script/check/judge.py).
  * After the last attempt the task fails with all state kept, and a resume begins with attempt 0.
  * RUN/retries.json carries the attempt from one start to the next. */
-#ifndef TORCHRUN_RETRIES_H
-#define TORCHRUN_RETRIES_H
+#ifndef FIXED_RANKS_RETRIES_H
+#define FIXED_RANKS_RETRIES_H
 
 #include <stdbool.h>
 #include <stdint.h>

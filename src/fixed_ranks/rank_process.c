@@ -1,5 +1,5 @@
 /* rank_process.c - see rank_process.h. */
-#include "apps/torchrun/rank_process.h"
+#include "fixed_ranks/rank_process.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "apps/gang/gang_logs.h"
-#include "apps/torchrun/protocol.h"
 #include "base/clock.h"
 #include "base/sandbox.h"
+#include "fixed_ranks/protocol.h"
 
 enum { KILL_S = 3, LOOK_NS = 20000000, ENTRY_WORDS = 3, MOST_VARIABLES = 16384 };
 

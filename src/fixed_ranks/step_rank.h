@@ -1,8 +1,8 @@
 /* step_rank.h - a rank that the site's launcher has started (base/job_step.h). The member is not
  * its parent, so it learns of the rank's end from the socket, and of the step's end from the board.
  */
-#ifndef TORCHRUN_STEP_RANK_H
-#define TORCHRUN_STEP_RANK_H
+#ifndef FIXED_RANKS_STEP_RANK_H
+#define FIXED_RANKS_STEP_RANK_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* news.c - see news.h. */
-#include "apps/torchrun/news.h"
+#include "fixed_ranks/news.h"
 
 #include <jansson.h>
 #include <stdio.h>

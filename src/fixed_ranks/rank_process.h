@@ -1,12 +1,12 @@
 /* rank_process.h - the script of one rank: starts it by a runner, shows its output, and exchanges
  * messages with it (protocol.h). In a job step the site's launcher does the first two. */
-#ifndef TORCHRUN_RANK_PROCESS_H
-#define TORCHRUN_RANK_PROCESS_H
+#ifndef FIXED_RANKS_RANK_PROCESS_H
+#define FIXED_RANKS_RANK_PROCESS_H
 
 #include "apps/gang/gang_command.h"
 #include "apps/gang/gang_tee.h"
-#include "apps/torchrun/step_counter.h"
-#include "apps/torchrun/step_rank.h"
+#include "fixed_ranks/step_counter.h"
+#include "fixed_ranks/step_rank.h"
 #include "host/programs/wire.h"
 
 struct rank_process {

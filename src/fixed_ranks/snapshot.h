@@ -5,8 +5,8 @@
  * and give each blob a role (protocol.h). A script with a large state follows those roles in its
  * next snapshot, so it never waits for another rank. That snapshot is whole only if some rank has
  * stored each omitted blob. */
-#ifndef TORCHRUN_SNAPSHOT_H
-#define TORCHRUN_SNAPSHOT_H
+#ifndef FIXED_RANKS_SNAPSHOT_H
+#define FIXED_RANKS_SNAPSHOT_H
 
 #include "mpi/team_calls.h"
 #include "runtime/member/handle.h"
