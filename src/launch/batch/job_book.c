@@ -14,6 +14,7 @@
 #include "host/keeper/channel.h"
 #include "launch/batch/ask.h"
 #include "launch/batch/batch.h"
+#include "launch/batch/job_script.h"
 #include "launch/follow/event.h"
 #include "launch/outputs/line_files.h"
 #include "store/rundir/run_file.h"
@@ -160,7 +161,7 @@ double job_book_last_change_s(const struct job_book *book, double before_s)
     DIR *folder = opendir(book->path);
     for (const struct dirent *file; folder && (file = readdir(folder));)
         if (fstatat(dirfd(folder), file->d_name, &status, 0) == 0 && S_ISREG(status.st_mode) &&
-            (double)status.st_mtime < before_s)
+            (double)status.st_mtime + 1 <= before_s) /* The file's time is rounded down. */
             last_s = fmax(last_s, (double)status.st_mtime);
     if (folder)
         closedir(folder);
@@ -219,18 +220,6 @@ static bool has_unfinished_task(const json_t *head)
     return take_book(&book, head) && job_book_has_unfinished_task(&book);
 }
 
-static bool has_requeue_command(const char *script)
-{
-    for (const char *line = script; line && *line;
-         line += strcspn(line, "\n"), line += *line != '\0') {
-        const char *command = strstr(line, "scontrol"),
-                   *word = command ? strstr(command, " requeue") : NULL;
-        if (word && word < line + strcspn(line, "\n") && line[strspn(line, " \t")] != '#')
-            return true;
-    }
-    return false;
-}
-
 /* A program may exit before its work is done, and leave the requeue to the script. Slurm does not
  * tell who has requeued a job. If the command is not in the script itself, the job shows its habit
  * when it goes back into the queue right after all of its lines were passed over. */
@@ -240,7 +229,7 @@ static bool has_requeued_itself(const json_t *head, const char *script)
     struct job_book book = {.path = ""};
     if (!take_book(&book, head) || !job_book_has_ended(&book) || !batch_now()->requeue_time_s)
         return false;
-    if (!has_requeue_command(script) &&
+    if (!(script && job_script_requeues(script)) &&
         (!have_all_ended(&book, LINE_IS_PASSED_OVER) ||
          fabs(batch_now()->requeue_time_s() - job_book_last_change_s(&book, INFINITY)) >
              own_requeue_s))

@@ -167,3 +167,8 @@ bool job_script_submits(const char *text)
 {
     return find_line(text, LINE_WITH("sbatch|scontrol +requeue")) != NULL;
 }
+
+bool job_script_requeues(const char *text)
+{
+    return find_line(text, LINE_WITH("scontrol( +[^ ]+)* +requeue(hold)?")) != NULL;
+}

@@ -29,9 +29,10 @@ bool job_script_is_held(void);
  */
 void job_script_end(bool runs_exit_trap);
 
-/* These two search a script's text, less its comments. Does it run srun or mpirun without onward,
- * below a line with onward? Does it submit or requeue a job? */
+/* These search a script's text, less its comments. Does it run srun or mpirun without onward, below
+ * a line with onward? Does it submit or requeue a job? Does it requeue one? */
 bool job_script_launches_later(const char *text);
 bool job_script_submits(const char *text);
+bool job_script_requeues(const char *text);
 
 #endif
