@@ -245,16 +245,6 @@ static bool open_pipes(int *fds, int *const *ends)
     return true;
 }
 
-/* If no process can be made for `env NAME=VALUE... PROGRAM', the user misses the program. */
-static const char *program_behind_env(char *const *command)
-{
-    if (strcmp(command[0], "env") == 0)
-        for (char *const *word = command + 1; *word && **word != '-'; word++)
-            if (!strchr(*word, '='))
-                return *word;
-    return command[0];
-}
-
 int child_launch(struct child *child, const struct child_plan *plan, struct error *error)
 {
     int fds[] = {plan->input, plan->output, plan->error_output};
@@ -276,7 +266,7 @@ int child_launch(struct child *child, const struct child_plan *plan, struct erro
     bool lacks_directory = pid > 0 && plan->directory && access(plan->directory, X_OK) != 0;
     return error_set_errno(error, pid > 0 ? ONWARD_ERR_NOT_FOUND : ONWARD_ERR_IO, problem,
                            "%s cannot be started%s%s",
-                           pid > 0 ? plan->arguments[0] : program_behind_env(plan->arguments),
+                           pid < 0 && plan->name ? plan->name : plan->arguments[0],
                            lacks_directory ? " in " : "", lacks_directory ? plan->directory : "");
 }
 

@@ -44,6 +44,7 @@ struct child_plan {
     bool blocks_sigterm;
     bool ignores_warnings; /* the signals of base/shield.h */
     const char *file;      /* the program, if arguments[0] does not name it */
+    const char *name; /* for the error that no process can be made, if arguments[0] is a wrapper */
 };
 
 /* Makes this process a subreaper. Descendants that exist at the first call are never killed. */

@@ -44,6 +44,7 @@ int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, const struc
     mpirun->rank_count = allotment->rank_count;
     mpirun->session = allotment->session;
     struct child_plan plan = {.arguments = allotment->argv,
+                              .name = "mpirun",
                               .input = CHILD_NULL,
                               .output = CHILD_PIPE,
                               .error_output = CHILD_PIPE,
