@@ -53,6 +53,7 @@ libbase_la_SOURCES = \
 	src/base/say.c \
 	src/base/say.h \
 	src/base/shield.h \
+	src/base/shown_lines.h \
 	src/base/signal_handler.c \
 	src/base/signal_handler.h \
 	src/base/spawned.c \
@@ -62,5 +63,6 @@ libbase_la_SOURCES = \
 	src/base/told.h \
 	src/base/vectors.c \
 	src/base/vectors.h \
-	src/base/words.h
+	src/base/words.h \
+	src/base/write_all.h
 include src/base/process/files.mk

@@ -16,6 +16,7 @@
 #define JOB_FILES_LOGS "logs"        /* a folder of marks; see files/step_logs.h */
 #define JOB_FILES_RENAMED "renamed"  /* old and new paths in turn, each with a zero */
 #define JOB_FILES_REFUSED "refused"  /* The job script has changed an input. */
+#define JOB_FILES_GAP "gap"          /* The transcript may lack the last lines of rank 0. */
 
 /* The letters of JOB_FILES_WRITTEN. */
 enum {
@@ -33,7 +34,7 @@ int64_t job_files_used_bytes(const char *run);
 /* Returns how many more bytes the copies may take. */
 int64_t job_files_room_bytes(const char *run);
 
-/* Calls `visit` with each folder of links. Those of other file systems lie outside of RUN. */
+/* Calls `visit` with each folder of links. A folder on another file system lies outside of RUN. */
 void job_files_visit_links(const char *run, void (*visit)(void *context, const char *folder),
                            void *context);
 /* gzip and its relatives refuse a file that has a second link. If the command is one of them, this

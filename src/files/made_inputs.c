@@ -1,5 +1,5 @@
-/* made_inputs.c - see made_inputs.h. An entry's number is the time of the inode. Its text has the
- * most bytes that were read, and the checksum. */
+/* made_inputs.c - see made_inputs.h. An entry's number is the time of the inode. The entry's text
+ * has the most bytes that were read, and the checksum. */
 #include "files/made_inputs.h"
 
 #include <ctype.h>

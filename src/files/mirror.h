@@ -11,7 +11,7 @@
 
 #include "files/mirror_index.h"
 
-/* What has happened to a path. These go beside enum output_flag. */
+/* These flags tell what has happened to a path. They share a word with enum output_flag. */
 enum mirror_change {
     MIRROR_REWRITTEN = 1 << 8, /* The file has not only grown. */
     MIRROR_TREE = 1 << 9,      /* A directory may have come with files. */

@@ -120,17 +120,6 @@ void path_remove_tree(const char *path)
     (void)nftw(path, remove_one, TREE_DESCRIPTORS, FTW_DEPTH | FTW_PHYS);
 }
 
-bool write_all(int fd, const void *bytes, size_t size)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t count = write(fd, (const char *)bytes + done, size - done);
-        if (count <= 0 && (count == 0 || errno != EINTR))
-            return false;
-        done += count > 0 ? (size_t)count : 0;
-    }
-    return true;
-}
-
 bool copy_range(int from, int64_t from_offset, int to, int64_t to_offset, int64_t length)
 {
     off_t in = from_offset, out = to_offset;

@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/write_all.h"
+
 #include "base/file_facts.h"
 
 bool path_format(char *path, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -31,7 +33,6 @@ bool path_exists(const char *path);
 bool path_make_parents(const char *path);
 void path_remove_tree(const char *path);
 
-bool write_all(int fd, const void *bytes, size_t size);
 /* Copies `length` bytes, or up to the end of `from`. The descriptors' positions stay. */
 bool copy_range(int from, int64_t from_offset, int to, int64_t to_offset, int64_t length);
 /* Copies a file with its mode and times, or a symbolic link. `to` appears whole or not at all. */

@@ -9,19 +9,21 @@
 #include <unistd.h>
 
 #include "base/match.h"
+#include "base/shown_lines.h"
 #include "base/stream_files.h"
 #include "files/job.h"
 #include "files/journal.h"
 #include "world/libraries.h"
 
-enum { STREAMS = 2, TAIL_BYTES = 1 << 20, LAST_WORDS_BYTES = 4096 };
+enum { STREAMS = 2, LAST_WORDS_BYTES = 4096 };
 
 struct stream {
     char own_log[PATH_MAX]; /* a log that may have lost lines which were shown, or "" */
     off_t unlogged;         /* where the lines behind the newest note begin in `muted` */
     int real, muted;
-    off_t held;  /* where the interrupted step's lines begin in `muted` */
-    char *shown; /* the end of the log, or NULL */
+    off_t held;   /* where the interrupted step's lines begin in `muted` */
+    char *shown;  /* the end of the log, or NULL */
+    bool has_gap; /* The log may lack lines of earlier steps too, so all repeated ones are held. */
 };
 
 static struct {
@@ -36,25 +38,9 @@ static struct {
     struct stream streams[STREAMS];
 } output;
 
-/* Returns the bytes as a new text, or NULL. */
-static char *read_text(int fd, off_t from, off_t to)
-{
-    from = from > 0 ? from : 0;
-    char *text = to >= from ? calloc(1, (size_t)(to - from) + 1) : NULL;
-    if (text && pread(fd, text, (size_t)(to - from), from) < 0)
-        *text = '\0';
-    return text;
-}
-
 static char *read_tail(const char *path)
 {
-    int log = open(path, O_RDONLY | O_CLOEXEC);
-    if (log < 0)
-        return NULL;
-    off_t size = lseek(log, 0, SEEK_END);
-    char *text = read_text(log, size - TAIL_BYTES, size);
-    close(log);
-    return text;
+    return shown_read_tail(path, SHOWN_TAIL_BYTES);
 }
 
 static bool has_programs_line(const char *text)
@@ -109,9 +95,15 @@ static bool open_stream(struct stream *stream, int fd)
            (stream->real = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)) >= 0;
 }
 
+static bool name_gap(char path[PATH_MAX])
+{
+    return files.rank == 0 && job_path(path, JOB_FILES_GAP);
+}
+
 /* Lines from before MPI_Init that are still buffered have been shown too, so nothing is flushed. */
 void repeated_output_begin(bool restores)
 {
+    char gap[PATH_MAX];
     if (!files.job.is_on)
         return;
     files_lock();
@@ -122,6 +114,8 @@ void repeated_output_begin(bool restores)
         static struct stream_files found;
         stream_files_find(STDOUT_FILENO + i, &found);
         output.streams[i].shown = restores ? read_shown(&found, STDOUT_FILENO + i) : NULL;
+        output.streams[i].has_gap =
+            output.streams[i].shown && found.count == 0 && name_gap(gap) && path_exists(gap);
         for (int k = 0; k < found.count; k++)
             if (entry_host(found.at[k].path) || (output.begins_anew && found.has_reader))
                 path_join(output.streams[i].own_log, found.at[k].path, "");
@@ -139,7 +133,7 @@ void repeated_output_begin(bool restores)
 static const char *find_anchor(const struct stream *stream)
 {
     const char *behind = stream->shown;
-    char *before = read_text(stream->muted, stream->held - LAST_WORDS_BYTES, stream->held);
+    char *before = shown_read(stream->muted, stream->held - LAST_WORDS_BYTES, stream->held);
     const char *end = before && *before ? memrchr(before, '\n', strlen(before) - 1) : NULL;
     const char *line = end ? end + 1 : before;
     for (const char *at; line && *line && (at = strstr(behind, line));)
@@ -148,19 +142,14 @@ static const char *find_anchor(const struct stream *stream)
     return behind;
 }
 
-/* Returns where the lines begin that the interrupted step had not shown. Other ranks' lines and
- * srun's labels may stand between those that it had. */
+/* Returns where the held lines begin that the log lacks. */
 static off_t skip_shown(const struct stream *stream)
 {
-    char *held = stream->shown && (!output.mark->is_stopped || output.begins_anew)
-                     ? read_text(stream->muted, stream->held, stream->held + TAIL_BYTES)
-                     : NULL;
-    const char *line = held, *shown = held ? find_anchor(stream) : NULL;
-    for (const char *end; held && (end = strchr(line, '\n')) &&
-                          (shown = memmem(shown, strlen(shown), line, (size_t)(++end - line)));
-         line = end)
-        shown += end - line;
-    off_t offset = stream->held + (line - held);
+    char *held =
+        stream->shown && (!output.mark->is_stopped || output.begins_anew || stream->has_gap)
+            ? shown_read(stream->muted, stream->held, stream->held + SHOWN_TAIL_BYTES)
+            : NULL;
+    off_t offset = stream->held + (held ? (off_t)shown_length(held, find_anchor(stream)) : 0);
     free(held);
     return offset;
 }
@@ -189,7 +178,7 @@ static void unmute(struct stream *stream, int fd, off_t from)
 /* The log of a tee has begun anew, while the job's log still has the lines that are left out. */
 static void fill_new_log(const struct stream *stream)
 {
-    char *skipped = read_text(stream->muted, 0, skip_shown(stream)),
+    char *skipped = shown_read(stream->muted, 0, skip_shown(stream)),
          *logged = read_tail(stream->own_log);
     bool lacks =
         skipped && logged && !memmem(logged, strlen(logged), skipped, strcspn(skipped, "\n"));
@@ -204,6 +193,7 @@ static void fill_new_log(const struct stream *stream)
 
 static void show(void)
 {
+    char gap[PATH_MAX];
     if (output.state == SHOWN)
         return;
     fflush(NULL);
@@ -218,6 +208,8 @@ static void show(void)
                : last > 0                                 ? last
                                                           : 0);
     }
+    if (output.state == HELD && name_gap(gap))
+        rmdir(gap);
     files_unlock();
     output.state = SHOWN;
 }
@@ -264,7 +256,8 @@ void repeated_output_pass(int64_t step)
     if (output.state == MUTED) {
         for (struct stream *stream = output.streams; stream < output.streams + STREAMS; stream++) {
             bool is_logged = step <= output.mark->noted_step || stream->held < 0;
-            stream->held = output.begins_anew ? 0 : lseek(stream->muted, 0, SEEK_END);
+            if (!stream->has_gap || stream->held < 0)
+                stream->held = output.begins_anew ? 0 : lseek(stream->muted, 0, SEEK_END);
             stream->unlogged = is_logged ? stream->held : stream->unlogged;
         }
         if (step < output.mark->step)

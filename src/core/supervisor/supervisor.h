@@ -250,7 +250,7 @@ struct supervised_host {
     uint32_t programs;   /* the resident programs that the keeper was told to run */
     uint32_t ready, relays;
     bool is_local;               /* The launcher's own host needs no agent. */
-    bool is_spare;               /* Its loss does not concern the running mpirun. */
+    bool is_spare;               /* The running mpirun does not use this host. */
     bool has_copies;             /* The host was used, so it may hold copies of the state. */
     bool is_drained;             /* The workers of a leaving host have passed their state on. */
     bool is_held_back;           /* The host leaves, but the next start needs its state. */

@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-/* What onward does with an option. A *directed* start is one whose nodes onward has chosen. */
+/* The roles of options. A *directed* start is one whose nodes onward has chosen. */
 enum option_role {
     OPTION_KEPT,       /* Each start gets it as it is. */
     OPTION_NODES,      /* A directed start gets its own nodes instead, */
@@ -25,7 +25,7 @@ enum option_role {
     OPTION_OPEN_MODE,  /* A restart appends. */
     OPTION_IMPATIENT,  /* A restart loses it, since it may have to wait for its resources. */
     OPTION_TIME,       /* A step that has used up this time does not start again. */
-    OPTION_EXPORT,     /* Its list gets onward's variables. */
+    OPTION_EXPORT,     /* onward adds its variables to the option's list. */
     OPTION_CONTAINER,  /* The ranks run in a container, */
     OPTION_MOUNTS      /* whose mounts get onward's files. */
 };

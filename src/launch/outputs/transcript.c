@@ -21,7 +21,9 @@
 #include "base/clock.h"
 #include "base/process/child.h"
 #include "base/say.h"
+#include "base/shown_lines.h"
 #include "base/stream_files.h"
+#include "base/write_all.h"
 #include "host/keeper/channel.h"
 #include "launch/follow/event.h"
 #include "launch/outputs/line_files.h"
@@ -133,16 +135,6 @@ static int describe_streams(const char *run, const char *job)
     return streams[0].is_merged ? 1 : 2;
 }
 
-/* The descriptor may be non-blocking by the choice of another process. */
-static bool write_whole(int fd, const char *bytes, ssize_t size)
-{
-    for (ssize_t done = 0, count; done<size; done += count> 0 ? count : 0)
-        if ((count = write(fd, bytes + done, (size_t)(size - done))) < 0 && errno != EINTR &&
-            (errno != EAGAIN || poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, -1) < 0))
-            return false;
-    return true;
-}
-
 /* The end of the job script kills a tee, whatever its pipe still holds. */
 static void await_reader(int fd)
 {
@@ -195,7 +187,7 @@ static void pour(const struct stream *stream, int fd, const char *name)
     ssize_t count = -1;
     int from = open(stream->path, O_RDONLY | O_CLOEXEC);
     while (from >= 0 && (count = read(from, piece, sizeof piece)) > 0 &&
-           write_whole(fd, piece, count))
+           write_all(fd, piece, (size_t)count))
         ;
     if (count != 0 || access(name_cut_mark(stream, mark), F_OK) == 0)
         say("warning: %.400s lacks lines of earlier allocations: %s", name,
@@ -285,7 +277,7 @@ static void write_transcript(struct relay *relay, const char *bytes, ssize_t siz
         return;
     if (size > relay->allowed_bytes) /* The line's files need room too. */
         relay->allowed_bytes = job_files_room_bytes(relay->stream->run) / 8;
-    if ((relay->allowed_bytes -= size) >= 0 && write_whole(relay->transcript, bytes, size))
+    if ((relay->allowed_bytes -= size) >= 0 && write_all(relay->transcript, bytes, (size_t)size))
         return;
     say("warning: the rest of the line's output is not kept for the next allocation: %s",
         relay->allowed_bytes < 0 ? "it would exceed ONWARD_FILES_MB, or half of the free room"
@@ -303,11 +295,11 @@ static bool pass_on(struct relay *relay)
     if (count <= 0)
         return false;
     write_transcript(relay, piece, count);
-    relay->is_broken |= !write_whole(STDOUT_FILENO, piece, count) && errno == EPIPE;
+    relay->is_broken |= !write_all(STDOUT_FILENO, piece, (size_t)count) && errno == EPIPE;
     for (int i = 0; relay->is_broken && i < relay->stream->files.count; i++) {
         int fd = open(relay->stream->files.at[i].path, O_WRONLY | O_APPEND | O_CLOEXEC);
         if (fd >= 0) {
-            write_whole(fd, piece, count);
+            write_all(fd, piece, (size_t)count);
             close(fd);
         }
     }
@@ -417,11 +409,30 @@ void transcript_begin(const char *run, const char *job, bool is_successor)
         say("warning: the line's output is not kept for the next allocation: %s", strerror(errno));
 }
 
-void transcript_name_gap(void)
+/* A script's rank has a transcript of its own. */
+static void show_lost_lines(const struct stream *stream, int fd, const char *rank_name)
 {
+    char path[2 * PATH_MAX];
+    snprintf(path, sizeof path, "%s/script/%s.%.100s", stream->run,
+             fd == STDOUT_FILENO ? "stdout" : "stderr", rank_name);
+    char *printed = shown_read_tail(path, SHOWN_TAIL_BYTES / 16),
+         *arrived = shown_read_tail(stream->path, SHOWN_TAIL_BYTES);
+    size_t length = printed && arrived ? shown_length(printed, arrived) : 0;
+    if (length > 0)
+        write_all(fd, printed + length, strlen(printed + length));
+    free(printed);
+    free(arrived);
+}
+
+void transcript_fill_gap(const char *rank_name)
+{
+    char path[PATH_MAX];
+    show_lost_lines(&streams[0], STDOUT_FILENO, rank_name);
+    show_lost_lines(&streams[!streams[0].is_merged], STDERR_FILENO, rank_name);
+    (void)mkdir(line_files_path(path, streams[0].run, JOB_FILES_GAP), 0700);
     for (int i = 0; i < streams[0].files.count; i++)
-        say("warning: %.400s may lack lines that were printed just after the job script's node was "
-            "lost",
+        say("warning: %.400s may lack or repeat lines that were printed just after the job "
+            "script's node was lost",
             streams[0].files.at[i].path);
 }
 

@@ -16,8 +16,9 @@ void transcript_forget(const char *run);
 /* Puts the relays between this process and its streams. A successor cannot reach the script's
  * pipes, so its relays write to the files behind them. */
 void transcript_begin(const char *run, const char *job, bool is_successor);
-/* A successor names the logs, whose last lines may have been lost on their way. */
-void transcript_name_gap(void);
+/* A successor calls this if rank 0 has gone on printing into the lost launcher's srun. The lines of
+ * a script are shown at once, and those of the block when it repeats their steps. */
+void transcript_fill_gap(const char *rank_name);
 /* Waits for the relays, and gives this process its streams back. */
 void transcript_end(void);
 /* Does so for a standard output that is a file, which the caller looks after from now on. */

@@ -1,7 +1,7 @@
 """A job script with people's habits, and what befalls it, from a seed. `python3 compose.py SEED` prints both.
 
 A requeue repeats the script's own commands, and onward cannot undo those. So only the commands after the last
-line append to a file that nothing empties. What a script moves aside goes to `attic`, which is not compared.
+line append to a file that nothing empties. A script moves old files aside to `attic`, which is not compared.
 """
 import random
 import sys

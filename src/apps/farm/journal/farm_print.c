@@ -18,6 +18,7 @@
 #include "apps/farm/commands/farm_template.h"
 #include "apps/farm/journal/journal_tally.h"
 #include "base/grow.h"
+#include "base/write_all.h"
 #include "store/io/file.h"
 
 enum { KINDS = 2, PIECE_BYTES = 1 << 16, PIPE_BYTES = 4096, TAG_BYTES = 1024 };
@@ -274,21 +275,6 @@ static int add_tags(struct farm_print *print, uint32_t subtask, const char *byte
     return code;
 }
 
-/* Returns how many bytes were written. After a short count, errno holds the reason. */
-static size_t write_all(int fd, const char *bytes, size_t size)
-{
-    size_t done = 0;
-    while (done < size) {
-        ssize_t written = write(fd, bytes + done, size - done);
-        if (written < 0 && errno == EAGAIN)
-            poll(&(struct pollfd){fd, POLLOUT, 0}, 1, -1);
-        else if (written < 0 && errno != EINTR)
-            break;
-        done += written > 0 ? (size_t)written : 0;
-    }
-    return done;
-}
-
 static void save_position(struct farm_print *print, const struct position *position)
 {
     if (print->file < 0 ||
@@ -312,7 +298,7 @@ static bool write_text(struct farm_print *print)
     position.length = (uint32_t)size;
     position.size -= position.size < landed ? position.size : landed;
     save_position(print, &position);
-    size_t written = write_all(fd, print->text.bytes + landed, size - landed);
+    size_t written = write_counted(fd, print->text.bytes + landed, size - landed);
     bool is_whole = written == size - landed || fd == STDERR_FILENO;
     print->landed = is_whole ? print->landed - landed : landed + written;
     if (is_whole)
