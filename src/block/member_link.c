@@ -16,6 +16,7 @@
 
 #include "base/clock.h"
 #include "base/keeper_call.h"
+#include "files/files.h"
 
 /* The launcher bounds the roll call, and ends the step if a member does not come. */
 static const double member_s = 3600, kill_s = 60, look_s = 0.01;
@@ -118,8 +119,11 @@ static json_t *call_launcher(const json_t *plan, const char *report)
 {
     const json_t *keepers = json_object_get(plan, "keepers");
     int call = -1;
-    for (size_t i = 0; report && call < 0 && i < json_array_size(keepers); i++)
-        call = keeper_call_at(json_string_value(json_array_get(keepers, i)), report);
+    for (size_t i = 0; report && call < 0 && i < json_array_size(keepers); i++) {
+        const char *address = json_string_value(json_array_get(keepers, i));
+        if ((call = keeper_call_at(address, report)) >= 0)
+            onward_files_use_keeper(address);
+    }
     bool is_reached = call >= 0;
     char *text = keeper_call_await(&call, member_s);
     json_t *answer = text ? json_loads(text, 0, NULL) : NULL;

@@ -22,6 +22,10 @@
 ONWARD_FILES_API int onward_files_begin(const char *run_directory, int rank, int ranks,
                                         int64_t start, const void *record, size_t size);
 
+/* Waiting ranks sleep in a call to their host's keeper. A rank of a job step has not inherited that
+ * keeper's address, and gives it here before it begins. */
+ONWARD_FILES_API void onward_files_use_keeper(const char *address);
+
 enum onward_files_option {
     ONWARD_FILES_GO_BACK = 1,      /* without a record, the files go back to the task's beginning */
     ONWARD_FILES_HIDE_PREPARED = 2 /* a repeated setup does all its work again (files/prepared.h) */

@@ -10,6 +10,8 @@ libfiles_la_SOURCES = \
 	src/files/appends.h \
 	src/files/arrive.c \
 	src/files/arrive.h \
+	src/files/await.c \
+	src/files/await.h \
 	src/files/call.c \
 	src/files/call.h \
 	src/files/children.c \
@@ -74,4 +76,4 @@ libonward_files_la_CPPFLAGS = $(libfiles_la_CPPFLAGS) $(old_libc_cppflags)
 libonward_files_la_CFLAGS = $(plain_cflags)
 libonward_files_la_LDFLAGS = -Wl,--as-needed $(old_libc_ldflags) -shared -version-info 0:0:0
 libonward_files_la_SOURCES = $(libfiles_la_SOURCES) src/files/wrap_exec.c src/base/error.c \
-	src/base/job_files.c src/base/stream_files.c
+	src/base/clock.c src/base/job_files.c src/base/keeper_call.c src/base/stream_files.c

@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "files/appends.h"
+#include "files/await.h"
 #include "files/files.h"
 #include "files/job.h"
 #include "files/made_inputs.h"
@@ -17,8 +17,6 @@
 #include "files/mirror_restore.h"
 #include "files/prepared.h"
 #include "files/undo.h"
-
-enum { PATIENCE_S = 600, FIRST_NAP_NS = 500000, LONGEST_NAP_NS = 50000000 };
 
 /* A note's place in the task's history. The task's beginning lies before all entries. */
 struct moment {
@@ -131,43 +129,12 @@ int rollback_read_history(struct entries *history)
     return code;
 }
 
-/* Returns the sum of the sizes in this start's directory, which changes while rank 0 works. */
-static int64_t look_around(void)
+static int publish(const char *name, const struct bytes *entries)
 {
-    int64_t sum = 0;
-    struct stat status;
-    DIR *directory = opendir(files.own);
-    for (struct dirent *entry; directory && (entry = readdir(directory));)
-        if (fstatat(dirfd(directory), entry->d_name, &status, 0) == 0)
-            sum += status.st_size;
-    if (directory)
-        closedir(directory);
-    return sum;
-}
-
-static int await(const char *name, struct entries *entries, const char *expected)
-{
-    char path[PATH_MAX], parent[PATH_MAX];
-    int64_t seen = -1, idle_ns = 0;
-    struct timespec nap = {.tv_nsec = FIRST_NAP_NS};
-    if (!path_format(path, "%s/%s", files.own, name) || !path_join(parent, path, ""))
-        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "%.500s", files.own);
-    path_go_up(parent);
-    while (!path_exists(path)) {
-        if (idle_ns > PATIENCE_S * INT64_C(1000000000))
-            return error_set(&files.error, ONWARD_ERR_TIMEOUT,
-                             "%.500s is missing after %d s: expected %s", path, PATIENCE_S,
-                             expected);
-        nanosleep(&nap, NULL);
-        DIR *directory = opendir(parent); /* This makes NFS forget that the file was missing. */
-        if (directory)
-            closedir(directory);
-        int64_t sum = nap.tv_nsec < LONGEST_NAP_NS ? seen : look_around();
-        idle_ns = sum == seen ? idle_ns + nap.tv_nsec : 0;
-        seen = sum;
-        nap.tv_nsec += nap.tv_nsec < LONGEST_NAP_NS ? nap.tv_nsec / 4 : 0;
-    }
-    return entries_read(entries, path);
+    int code = entries_publish(name, entries->data, entries->size);
+    if (code == ONWARD_OK && files.rank == 0)
+        await_announce(name);
+    return code;
 }
 
 /* Walks back through the history, from the entry before `end`, and returns the index behind the
@@ -326,7 +293,7 @@ static int publish_view(const struct rollback *rollback, const char *name)
         prepared_list(&prepared, &view);
     prepared_free(&prepared);
     int code = has_memory && !view.has_failed
-                   ? entries_publish(name, view.data, view.size)
+                   ? publish(name, &view)
                    : error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's files");
     table_clear(&seen);
     free(view.data);
@@ -341,7 +308,7 @@ static int gather_records(struct rollback *rollback)
     for (int rank = 0; code == ONWARD_OK && rank < files.ranks; rank++) {
         snprintf(name, sizeof name, "records/%d", rank);
         if (needs_rank(rollback, rank))
-            code = await(name, &rollback->records, "each rank to begin");
+            code = await_file(name, &rollback->records, "each rank to begin");
     }
     for (size_t i = 0; code == ONWARD_OK && i < rollback->records.count; i++) {
         const struct entry *entry = &rollback->records.at[i];
@@ -403,7 +370,7 @@ static int call_leaders(const struct rollback *rollback, bool *are_called)
     }
     int code = list.has_failed
                    ? error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's hosts")
-                   : entries_publish("view", list.data, list.size);
+                   : publish("view", &list);
     free(list.data);
     return code;
 }
@@ -412,7 +379,7 @@ static int await_view(int leader, struct entries *view)
 {
     char name[32];
     snprintf(name, sizeof name, "view.%d", leader);
-    return await(name, view, "that rank to put the files back");
+    return await_file(name, view, "that rank to put the files back");
 }
 
 static bool is_own_output(const void *rollback, const struct entry *entry, int64_t newest_start)
@@ -508,7 +475,7 @@ static int follow_call(struct rollback *rollback, struct entries *view)
         (code = put_back(rollback)) == ONWARD_OK)
         code = publish_view(rollback, name);
     if (code == ONWARD_OK)
-        code = await_view(0, view);
+        code = await_announced("view.0", view);
     return code == ONWARD_OK && leader > 0 ? await_view(leader, view) : code;
 }
 
@@ -529,7 +496,7 @@ int rollback_run(const void *record, size_t size, struct entries *view)
     if (code == ONWARD_OK && files.rank == 0)
         code = lead_all(&rollback);
     if (code == ONWARD_OK)
-        code = await("view", view, "rank 0 to put the files back");
+        code = await_announced("view", view);
     if (code == ONWARD_OK && view->count > 1 && view->at[1].head.kind == ENTRY_LEADER)
         code = follow_call(&rollback, view);
     entries_free(&rollback.history);

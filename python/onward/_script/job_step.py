@@ -110,6 +110,7 @@ class Process:
         """All hosts have the same plan, and only this host's keeper can be reached."""
         for address in self.plan["keepers"]:
             with contextlib.suppress(OSError), contextlib.closing(wire.Link.connect(address)) as link:
+                files.use_keeper(address)
                 link.send(json.dumps({"job_step": self.plan["number"], **fields}).encode())
                 return json.loads(link.receive_bytes(_ANSWER_BYTES, limit_s) or "{}").get("value")
         return None

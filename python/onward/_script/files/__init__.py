@@ -104,6 +104,10 @@ def flush() -> None:
             holder.flush()
 
 
+def use_keeper(address: str) -> None:
+    library.onward_files_use_keeper(address.encode())
+
+
 def begin(run: str, rank: int, ranks: int, start: int, record: Optional[bytes], *, seed: int = 0,
           name: str = "", candidate: str = "", goes_back: bool = False, is_careful: bool = False) -> None:
     """Without a record the files stay as they are, unless `goes_back` asks for the task's beginning.

@@ -1,0 +1,100 @@
+/* await.c - see await.h. */
+#include "files/await.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/keeper_call.h"
+#include "files/files.h"
+
+enum { PATIENCE_S = 600, SHORTEST_SLEEP_S = 10 };
+static const double first_nap_s = 0.0005, longest_nap_s = 0.05;
+
+static char keeper_address[128];
+
+void onward_files_use_keeper(const char *address)
+{
+    snprintf(keeper_address, sizeof keeper_address, "%s", address);
+}
+
+/* Returns the socket of a call about the file's key, or -1. */
+static int call_board(const char *fields, const char *name)
+{
+    char request[128];
+    snprintf(request, sizeof request, "{%s,\"key\":\"files/%lld/%s\"}", fields,
+             (long long)files.start, name);
+    return *keeper_address ? keeper_call_at(keeper_address, request) : keeper_call(request);
+}
+
+/* An announcement can be lost with its launcher, so a sleeping rank still looks now and then. Up to
+ * 600 ranks together look less than once a second. */
+static double longest_sleep_s(void)
+{
+    return SHORTEST_SLEEP_S + (files.ranks < PATIENCE_S ? files.ranks : PATIENCE_S);
+}
+
+/* Returns the sum of the sizes in this start's directory, which changes while rank 0 works. */
+static int64_t look_around(void)
+{
+    int64_t sum = 0;
+    struct stat status;
+    DIR *directory = opendir(files.own);
+    for (struct dirent *entry; directory && (entry = readdir(directory));)
+        if (fstatat(dirfd(directory), entry->d_name, &status, 0) == 0)
+            sum += status.st_size;
+    if (directory)
+        closedir(directory);
+    return sum;
+}
+
+/* Sleeps in *call for as long as that is open. */
+static int await(const char *name, int *call, struct entries *entries, const char *expected)
+{
+    char path[PATH_MAX], parent[PATH_MAX];
+    int64_t seen = -1;
+    double nap_s = first_nap_s, idle_s = 0;
+    if (!path_format(path, "%s/%s", files.own, name) || !path_join(parent, path, ""))
+        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "%.500s", files.own);
+    path_go_up(parent);
+    while (!path_exists(path)) {
+        if (idle_s > PATIENCE_S)
+            return error_set(&files.error, ONWARD_ERR_TIMEOUT,
+                             "%.500s is missing after %d s: expected %s", path, PATIENCE_S,
+                             expected);
+        if (*call >= 0)
+            free(keeper_call_await(call, longest_sleep_s()));
+        else
+            sleep_s(nap_s);
+        double slept_s = *call >= 0 ? longest_sleep_s() : nap_s;
+        DIR *directory = opendir(parent); /* This makes NFS forget that the file was missing. */
+        if (directory)
+            closedir(directory);
+        int64_t sum = slept_s < longest_nap_s ? seen : look_around();
+        idle_s = sum == seen ? idle_s + slept_s : 0;
+        seen = sum;
+        nap_s += slept_s < longest_nap_s ? nap_s / 4 : 0;
+    }
+    return entries_read(entries, path);
+}
+
+int await_file(const char *name, struct entries *entries, const char *expected)
+{
+    return await(name, &(int){-1}, entries, expected);
+}
+
+int await_announced(const char *name, struct entries *entries)
+{
+    int call = files.rank > 0 ? call_board("\"kind\":\"get\",\"waits\":true", name) : -1;
+    int code = await(name, &call, entries, "rank 0 to put the files back");
+    keeper_call_end(&call);
+    return code;
+}
+
+void await_announce(const char *name)
+{
+    int call = files.ranks > 1 ? call_board("\"kind\":\"put\",\"value\":\"published\"", name) : -1;
+    keeper_call_end(&call);
+}
