@@ -59,6 +59,7 @@ check-install:
 check-wheel: wheel
 	$(srcdir)/tests/packages/wheel packages pypi/lib/python3*/site-packages
 	@$(MAKE) --no-print-directory check-slurm slurm_tests=tests/slurm/wheel.slurm
+	@$(MAKE) --no-print-directory check-lab-quick lab_tests=tests/lab/other_user_wheel.lab
 
 # The packages in a root directory of their own, as root.
 check-packages:

@@ -98,5 +98,5 @@ lab_more_tests = \
 	tests/lab/fsdp_points.lab \
 	tests/lab/fsdp_hosts.lab \
 	tests/lab/fsdp_memory.lab
-EXTRA_DIST += tests/lab/catch_up.py
+EXTRA_DIST += tests/lab/catch_up.py tests/lab/colleague.sh tests/lab/other_user_wheel.lab
 EXTRA_DIST += tests/lab/heavy.sh tests/lab/link tests/lab/links.sh tests/lab/takeover.sh tests/lab/cached_mount.py
