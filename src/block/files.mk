@@ -6,6 +6,8 @@ libonward_block_la_LDFLAGS = $(libonward_world_la_LDFLAGS)
 libonward_block_la_SOURCES = \
 	src/block/member_link.c \
 	src/block/member_link.h \
+	src/block/mpi_lifetime.c \
+	src/block/mpi_lifetime.h \
 	src/block/part.c \
 	src/block/part.h \
 	src/block/step_member.c \

@@ -15,6 +15,7 @@
 #include "base/say.h"
 #include "base/signal_handler.h"
 #include "block/member_link.h"
+#include "block/mpi_lifetime.h"
 #include "block/part.h"
 #include "files/files.h"
 #include "mpi/any_mpi.h"
@@ -169,7 +170,7 @@ _Noreturn static void end_drill(void)
     libraries_flush();
     libraries_close();
     member_link_close(&rank.link);
-    any_mpi_finalize();
+    mpi_lifetime_end();
     _exit(0);
 }
 

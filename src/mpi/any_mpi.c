@@ -19,7 +19,6 @@ enum { MPICH_WORLD = 0x44000000, MPICH_LONG_LONG = 0x4c000809, MPICH_MAX = 0x580
 
 static struct {
     handle world, long_long, max;
-    bool has_begun, has_ended;
     pthread_mutex_t mutex; /* of the files */
     struct open_file {
         void *file;
@@ -63,7 +62,6 @@ bool any_mpi_agree(long long number)
 
 void any_mpi_finalize(void)
 {
-    mpi.has_ended = true;
     OWN(Finalize, void)();
 }
 
@@ -106,23 +104,6 @@ bool any_mpi_set_pointers(const struct any_mpi_pointers *pointers)
 }
 
 /* Below a profiler, both names of a function come here. So all that follows may be called twice. */
-
-static int after_init(int code)
-{
-    bool begins = code == 0 && !mpi.has_begun;
-    mpi.has_begun |= begins;
-    if (begins)
-        block_after_init();
-    return code;
-}
-
-static void before_finalize(void)
-{
-    bool ends = mpi.has_begun && !mpi.has_ended;
-    mpi.has_ended |= ends;
-    if (ends)
-        block_before_finalize();
-}
 
 /* The caller holds the mutex. NULL finds a free place. */
 static struct open_file *find_file(const void *file)
@@ -200,20 +181,10 @@ static void note_shared(const void *file)
 }
 
 /* clang-format off */
-/* `result` may call the wrapped function as `next`. */
-#define WRAP_ONE(name, parameters, result) \
-    WRAPPER(int, name, LIST parameters) { int (*next) parameters = &NEXT(name); return result; }
-#define WRAP(name, parameters, result) \
-    WRAP_ONE(MPI_##name, parameters, result) WRAP_ONE(PMPI_##name, parameters, result)
 /* None of these functions has more than five parameters. */
 #define WRAP_SHARED(name) WRAP(File_##name, (void *a, handle b, handle c, handle d, handle e), \
                                (note_shared(a), next(a, b, c, d, e)))
 
-WRAP(Init, (int *argc, char ***argv), after_init(next(argc, argv)))
-WRAP(Init_thread, (int *argc, char ***argv, int required, int *provided),
-     after_init(next(argc, argv, required, provided)))
-WRAP(Finalize, (void), (before_finalize(), next()))
-WRAP(Abort, (handle group, int status), (block_before_abort(status), next(group, status)))
 WRAP(File_open, (handle group, const char *name, int mode, handle info, void **file),
      after_open(next(group, name, mode, info, file), group, name, mode, file))
 WRAP(File_close, (void **file), close_file(next, file))

@@ -8,16 +8,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The wrappers call these, which src/block defines. */
-void block_after_init(void);
-void block_before_finalize(void);
-void block_before_abort(int status);
+/* clang-format off */
+/* Defines MPI_name and PMPI_name, with files/call.h. `result` may call the wrapped one as `next`. */
+#define WRAP_ONE(name, parameters, result) \
+    WRAPPER(int, name, LIST parameters) { int (*next) parameters = &NEXT(name); return result; }
+#define WRAP(name, parameters, result) \
+    WRAP_ONE(MPI_##name, parameters, result) WRAP_ONE(PMPI_##name, parameters, result)
+/* clang-format on */
 
 /* Finds the place in MPI_COMM_WORLD. Returns false for an unknown MPI; no other call works then. */
 bool any_mpi_open(int *rank, int *ranks);
 /* Waits for all ranks, and returns whether they have the same number. */
 bool any_mpi_agree(long long number);
-/* Ends MPI without calling the block. */
 void any_mpi_finalize(void);
 
 enum { ANY_MPI_FILES = 16 };

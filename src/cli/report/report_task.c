@@ -286,7 +286,7 @@ int report_task(const struct rundir *rundir, const struct standing *standing, js
     bool has_fixed_ranks = rundir_has_fixed_ranks(rundir);
     report_events_read(&events, rundir_path(rundir), has_fixed_ranks);
     report_metrics_read(&curves, &events.clock, rundir_path(rundir),
-                        !strcmp(record.program, "train"));
+                        task_kind_of(&record)->trains_model);
     *task = json_pack(
         "{s:s, s:s, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "task", record.task, "state",
         standing->state, "is_running", standing->owned, "has_fixed_ranks", has_fixed_ranks,

@@ -86,7 +86,7 @@ static void correct_step(const struct rundir *rundir, const struct task_record *
  * their own output. */
 static int print_line(const struct task_record *record, const char *text, int exit_code)
 {
-    bool is_trainer = !strcmp(record->program, "train");
+    bool is_trainer = task_kind_of(record)->trains_model;
     fprintf(is_trainer ? stdout : stderr, "%s\n", text);
     return is_trainer ? finish_output(exit_code) : exit_code;
 }
@@ -138,11 +138,10 @@ int ending_report(const struct launch_options *options, struct supervise_result 
     const char *task = record->task;
     char path[PATH_MAX + 16], text[(2 + 2 * SHOWN_UNSAVED) * PROGRESS_LINE_BYTES + PATH_MAX];
     const char *place = result_place(rundir, path, sizeof path);
-    bool is_farm = !strcmp(record->program, "farm");
+    bool is_farm = task_kind_of(record)->counts_commands;
     bool is_resumable = result->exit_code == EXIT_RESUMABLE || result->exit_code == EXIT_TOO_FEW;
     result->exit_code = conclude(options, result->exit_code);
-    if (result->program_status &&
-        (!strcmp(record->program, "run") || !strcmp(record->program, "plain")))
+    if (result->program_status && task_kind_of(record)->has_mpirun_line)
         result->exit_code = result->program_status;
     if (is_farm && strcmp(result->state, "complete") != 0)
         correct_step(rundir, record, &result->status);
@@ -254,7 +253,7 @@ bool ending_is_there(const struct launch_options *options, const struct rundir *
     }
     char text[PROGRESS_LINE_BYTES + PATH_MAX];
     snprintf(text, sizeof text, "task %s is complete already: %lld %s%s, %s", record->task,
-             (long long)completion.step, strcmp(record->program, "farm") ? "step" : "command",
+             (long long)completion.step, task_kind_of(record)->counts_commands ? "command" : "step",
              completion.step == 1 ? "" : "s", place);
     *exit_code = print_line(record, text, result.exit_code);
     return true;

@@ -10,7 +10,7 @@
 static uint32_t count_per_host(const struct task_record *record)
 {
     const char *ranks = task_record_option(record, "--nproc-per-worker");
-    return ranks && !strcmp(record->program, "torchrun") ? (uint32_t)strtoul(ranks, NULL, 10) : 1;
+    return ranks && task_kind_of(record)->saves_ranks ? (uint32_t)strtoul(ranks, NULL, 10) : 1;
 }
 
 int gang_hosts_fit(struct task_record *record, char **text, struct error *error)
@@ -18,7 +18,7 @@ int gang_hosts_fit(struct task_record *record, char **text, struct error *error)
     struct hosts hosts = {.list = NULL};
     uint32_t count = 1;
     *text = NULL;
-    if (!task_record_has_ranks(record) || !task_record_option(record, "--by-node"))
+    if (!task_kind_of(record)->has_ranks || !task_record_option(record, "--by-node"))
         return ONWARD_OK;
     uint32_t per_host = count_per_host(record);
     if (*record->hosts) {
@@ -38,7 +38,7 @@ int gang_hosts_fit(struct task_record *record, char **text, struct error *error)
     if (count < least)
         return error_set(error, ONWARD_ERR_INPUT, "--nnodes: %u host%s: expected at least %u",
                          count, count == 1 ? "" : "s", least);
-    if (!strcmp(record->program, "torchrun")) { /* A spare host needs no member until it is used. */
+    if (task_kind_of(record)->saves_ranks) { /* A spare host needs no member until it is used. */
         count = count >= least + record->spares ? count - record->spares : least;
         record->workers = record->workers ? record->workers : count * per_host;
         record->spares = 0;

@@ -29,7 +29,7 @@ bool growing_job_leads(const struct launch_options *options, const struct task_r
     struct rundir *rundir = NULL;
     *exit_code = EXIT_USAGE;
     if (!batch_now() || !batch_now()->growing || !options->task || *record->hosts ||
-        !strcmp(record->program, "farm")) {
+        task_kind_of(record)->counts_commands) {
         say("--grow: expected a job of Slurm with --task, without --hosts, and no farm; `onward "
             "submit --grow' writes one");
         return false;

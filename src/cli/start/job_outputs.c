@@ -305,14 +305,13 @@ int job_outputs_open(const struct launch_options *options, const struct task_rec
                      const struct job_line *line, const struct rundir *rundir, bool is_successor,
                      struct error *error)
 {
-    static const char *const kinds[] = {"run", "plain", "torchrun", "gang", NULL};
     char path[PATH_MAX];
     struct batch_job job;
     const char *run = rundir_path(rundir), *wanted = getenv("ONWARD_FILES");
     bool is_in_job =
         find_script_job(&job) && !options->supervise.job.nodes.most && !options->detaches;
     bool was_in_job = access(line_files_path(path, run, ""), F_OK) == 0;
-    if (!is_one_of(record->program, kinds) || getenv(SANDBOX_VARIABLE) ||
+    if (!task_kind_of(record)->has_user_program || getenv(SANDBOX_VARIABLE) ||
         (!was_in_job && (!is_in_job || is_successor || (wanted && !strcmp(wanted, "off")))) ||
         (is_complete(rundir) && !line->book.continues))
         return ONWARD_OK;

@@ -41,7 +41,7 @@ static json_t *describe(const struct task_record *record)
         if (!is_own_option(&record->mpirun, i))
             json_array_append_new(words, encode(record->mpirun.words[i]));
     return json_pack("{s:s, s:s, s:o}", "task", record->task, "kind",
-                     strcmp(record->program, "plain") ? record->program : "run", "words", words);
+                     task_kind_of(record)->is_plain ? "run" : record->program, "words", words);
 }
 
 /* The origin borrows from the entry. The caller clears origin.nodes. */

@@ -15,11 +15,6 @@
 #include "launch/programs/python_use.h"
 #include "store/rundir/rundir_completion.h"
 
-static bool is_kind(const struct task_record *record, const char *kind)
-{
-    return strcmp(record->program, kind) == 0;
-}
-
 static void add_module(void *inputs, const char *name, const char *path)
 {
     inputs_add_module(inputs, name, path);
@@ -42,12 +37,12 @@ static void add_libraries(void *inputs, const char *word, const char *path, cons
 static void add_command(struct inputs *inputs, const struct task_record *record)
 {
     char path[PATH_MAX];
-    bool in_command = !is_kind(record, "farm") && !task_record_has_ranks(record), is_program = true;
+    bool in_command = !task_kind_of(record)->starts_commands, is_program = true;
     for (uint32_t i = 0; i < record->argument_count; i++) {
         const char *word = record->arguments[i];
         if (!in_command) {
             inputs_add_text(inputs, word);
-            in_command = task_record_has_ranks(record) && strcmp(word, "--") == 0;
+            in_command = task_kind_of(record)->has_ranks && strcmp(word, "--") == 0;
             continue;
         }
         if (is_program && word[0] == '-' && i + 1 < record->argument_count) {
@@ -93,14 +88,13 @@ void same_inputs_renew(struct same_inputs *same, const struct launch_options *op
     add_command(same->inputs, record);
     if (same->has_same_words)
         inputs_trust_words(same->inputs);
-    else if (is_kind(record, "run") || is_kind(record, "plain"))
+    else if (task_kind_of(record)->has_mpirun_line)
         add_variables(same->inputs, &record->mpirun);
     if (options->inputs.commands)
         inputs_add_mentioned(same->inputs, options->inputs.commands);
     if (options->inputs.lines)
         inputs_add_lines(same->inputs, options->inputs.lines);
-    if (!again &&
-        (is_kind(record, "run") || is_kind(record, "plain") || task_record_has_ranks(record)))
+    if (!again && task_kind_of(record)->has_user_program)
         inputs_add_standard_input(same->inputs);
     same->versions = first_versions_create(same->inputs);
     inputs_visit_files(same->inputs, add_libraries, same->inputs);
@@ -111,7 +105,7 @@ void same_inputs_recall(struct same_inputs *same, const struct launch_options *o
                         const struct task_record *record, const struct rundir *rundir)
 {
     struct inputs_verdict verdict;
-    if ((!is_kind(record, "run") && !is_kind(record, "plain")) ||
+    if (!task_kind_of(record)->has_mpirun_line ||
         python_is_resident(record->arguments, record->argument_count))
         return;
     same_inputs_renew(same, options, record, true);
@@ -186,7 +180,7 @@ int same_inputs_collect(struct same_inputs *same, const struct launch_options *o
 static bool lacks_result(const struct rundir *rundir, const struct task_record *record)
 {
     char path[PATH_MAX];
-    return is_kind(record, "train") &&
+    return task_kind_of(record)->trains_model &&
            file_join(path, sizeof path, rundir_path(rundir), "result.h5", NULL) == ONWARD_OK &&
            access(path, F_OK) != 0;
 }

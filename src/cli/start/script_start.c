@@ -11,13 +11,13 @@
 
 bool script_start_has_job_step(const struct task_record *record)
 {
-    return !strcmp(record->program, "torchrun") && task_record_option(record, JOB_STEP_OPTION);
+    return task_kind_of(record)->saves_ranks && task_record_option(record, JOB_STEP_OPTION);
 }
 
 /* Returns the index of the command among the arguments, or their count. */
 static uint32_t find_command(const struct task_record *record)
 {
-    uint32_t at = strcmp(record->program, "torchrun") == 0 ? 0 : record->argument_count;
+    uint32_t at = task_kind_of(record)->saves_ranks ? 0 : record->argument_count;
     while (at < record->argument_count && strcmp(record->arguments[at++], "--") != 0)
         ;
     return at;
@@ -64,7 +64,7 @@ int script_start_prepare(struct script_start *start, const struct task_record *r
                          const char *run, bool is_resumed, struct error *error)
 {
     char wait_s[32];
-    bool is_script = !strcmp(record->program, "torchrun");
+    bool is_script = task_kind_of(record)->saves_ranks;
     const char *python = script_start_python(record);
     snprintf(wait_s, sizeof wait_s, "%g", record->lost_hosts.wait_s);
     unsetenv(SCRIPT_ENTRY_VARIABLE); /* An enclosing task may have set these. */

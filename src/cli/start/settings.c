@@ -85,7 +85,7 @@ static bool needs_shield(const struct task_record *record)
     char path[PATH_MAX];
     if (start_is_world(record))
         return true;
-    return batch_now() && !strcmp(record->program, "run") && record->argument_count > 0 &&
+    return batch_now() && task_kind_of(record)->links_library && record->argument_count > 0 &&
            find_program(record->arguments[0], path, sizeof path, NULL) == ONWARD_OK &&
            library_keep_is_used(path);
 }
@@ -105,7 +105,7 @@ void settings_export(const struct launch_options *options, const char *base,
     export_text("ONWARD_JOINED", NULL);
     /* Some Open MPIs load PSM, whose handler would turn a program's SIGSEGV into exit status 1. */
     setenv("IPATH_NO_BACKTRACE", "1", 0);
-    farm_environment_export(!strcmp(record->program, "farm") || task_record_has_ranks(record));
+    farm_environment_export(task_kind_of(record)->starts_commands);
 }
 
 void settings_export_spawns(bool can_spawn)
@@ -127,11 +127,8 @@ static void export_grace(double grace_s)
 static double grace_s(const struct task_record *record)
 {
     const char *grace = task_record_option(record, "--grace");
-    bool is_farm = !strcmp(record->program, "farm"), is_gang = task_record_has_ranks(record);
-    if (!is_farm && !is_gang)
-        return 0;
-    /* These defaults must match those of onward-gang and onward-farm. */
-    return grace ? strtod(grace, NULL) : is_gang ? 10 : 5;
+    double default_s = task_kind_of(record)->grace_s;
+    return grace && default_s > 0 ? strtod(grace, NULL) : default_s;
 }
 
 double settings_export_grace(const struct task_record *record)

@@ -77,7 +77,7 @@ static int fix_ranks(const struct launch_options *options, struct task_record *r
 {
     if (!start_is_world(record))
         return ONWARD_OK;
-    if (strcmp(record->program, "run") != 0 && strcmp(record->program, "torchrun") != 0)
+    if (!task_kind_of(record)->links_library && !task_kind_of(record)->saves_ranks)
         return error_set(error, ONWARD_ERR_INPUT,
                          "--recovery world: expected a program with onward_world.h");
     if (script_start_has_job_step(record)) /* The step shows its ranks (launch/job_step). */
@@ -210,10 +210,10 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     task_viewer_init(&viewer, options->quiet);
     viewer.look = options->hooks.look;
     viewer.look_context = options->hooks.look_context;
-    viewer.has_ranks = task_record_has_ranks(record);
-    viewer.counts_seconds = !strcmp(record->program, "gang");
+    viewer.has_ranks = task_kind_of(record)->has_ranks;
+    viewer.counts_seconds = task_kind_of(record)->counts_seconds;
     viewer.keeps_stdout = options->json;
-    if (viewer.has_ranks || !strcmp(record->program, "run") || !strcmp(record->program, "plain"))
+    if (task_kind_of(record)->has_user_program)
         viewer.viewer.bytes = task_viewer_show_bytes;
     settings.has_fixed_ranks = start_is_world(record);
     if (settings.has_fixed_ranks)
@@ -227,7 +227,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
                                                    : "hosts";
     settings.begins = begins;
     settings.respawns = !strcmp(record->replace, "spawn");
-    settings.has_commands = !strcmp(record->program, "farm");
+    settings.has_commands = task_kind_of(record)->counts_commands;
     settings.grace_s = settings_export_grace(record);
     settings.job.give_back |= settings.job.nodes.most > 0;
     settings.residents.relay = *paths->relay ? paths->relay : NULL;
@@ -414,8 +414,7 @@ static int start_program(const struct launch_options *options, struct task_recor
 static int default_workers(struct task_record *record, struct error *error)
 {
     /* mpirun counts the hardware threads of a core once. */
-    uint32_t cores =
-        strcmp(record->program, "plain") ? facts_core_count() : core_sets_count_cores();
+    uint32_t cores = task_kind_of(record)->is_plain ? core_sets_count_cores() : facts_core_count();
     uint32_t slots = cores;
     if (record->workers)
         return ONWARD_OK;
@@ -470,7 +469,7 @@ static int take_allocation(const struct launch_options *options, struct task_rec
 static int choose_mpirun(const struct launch_options *options, const struct task_record *record,
                          struct start_paths *paths, struct error *error)
 {
-    bool is_plain = !strcmp(record->program, "plain");
+    bool is_plain = task_kind_of(record)->is_plain;
     paths->mpirun.given = options->mpirun;
     paths->command = (struct command_settings){
         .is_root = geteuid() == 0,
@@ -513,16 +512,9 @@ static int start_placed(const struct launch_options *options, struct task_record
             record->min_workers, record->workers);
         return EXIT_USAGE;
     }
-    if (!strcmp(record->program, "train"))
-        return start_own(options, record, again, paths, "onward-train", "ONWARD_TRAIN");
-    if (!strcmp(record->program, "farm"))
-        return start_own(options, record, again, paths, "onward-farm", "ONWARD_FARM");
-    if (!strcmp(record->program, "gang"))
-        return start_own(options, record, again, paths, "onward-gang", "ONWARD_GANG");
-    if (!strcmp(record->program, "torchrun"))
-        return start_own(options, record, again, paths, "onward-torchrun", "ONWARD_TORCHRUN");
-    if (!strcmp(record->program, "plain"))
-        return start_own(options, record, again, paths, "onward-rank", "ONWARD_RANK_PROGRAM");
+    const struct task_kind *kind = task_kind_of(record);
+    if (kind->member)
+        return start_own(options, record, again, paths, kind->member, kind->member_variable);
     if (start_line_allows_resident(&paths->line) &&
         python_is_resident(record->arguments, record->argument_count) &&
         find_own("onward-relay", "ONWARD_RELAY_PROGRAM", paths->relay, sizeof paths->relay,
@@ -548,7 +540,7 @@ int start_task(const struct launch_options *options, struct task_record *record,
     struct start_paths paths = {.again = again};
     struct launch_options here = *options; /* Copies keep the caller's structs unchanged. */
     struct error error;
-    if (options->detaches && !strcmp(record->program, "farm")) {
+    if (options->detaches && task_kind_of(record)->counts_commands) {
         say("--detach: a farm prints the output of its commands: expected nohup in its place");
         return EXIT_USAGE;
     }

@@ -19,21 +19,16 @@
 #include "launch/programs/python_use.h"
 #include "store/io/file.h"
 
-static bool is_kind(const struct task_record *record, const char *kind)
-{
-    return strcmp(record->program, kind) == 0;
-}
-
 /* Only a plain program can have others behind it. */
 static int read_record(struct mpirun_line *line, const struct task_record *record,
                        struct error *error)
 {
     struct word_list words = {.count = 0};
-    if (!is_kind(record, "plain") && !is_kind(record, "run"))
+    if (!task_kind_of(record)->has_mpirun_line)
         return ONWARD_OK;
     for (uint32_t i = 0; i < record->mpirun.count; i++)
         line_add(line, &words, record->mpirun.words[i]);
-    for (uint32_t i = 0; i < (is_kind(record, "plain") ? record->argument_count : 1); i++)
+    for (uint32_t i = 0; i < (task_kind_of(record)->is_plain ? record->argument_count : 1); i++)
         line_add(line, &words, record->arguments[i]);
     int code = line_read(line, words.words, words.count, error);
     free(words.words);
@@ -59,7 +54,7 @@ int start_line_read(struct mpirun_line *line, const struct launch_options *optio
                     struct error *error)
 {
     int code = read_record(line, record, error);
-    if (code == ONWARD_OK && is_kind(record, "run")) {
+    if (code == ONWARD_OK && task_kind_of(record)->links_library) {
         python_take_variables(line->variables.words, line->variables.count);
         python_prepare(record->arguments, record->argument_count);
         code = prepare_ranks(line, error);
@@ -97,11 +92,11 @@ bool start_line_allows_resident(const struct mpirun_line *line)
 
 static enum cores_habit find_habit(const struct task_record *record)
 {
-    if (is_kind(record, "farm") || task_record_has_ranks(record))
+    if (task_kind_of(record)->starts_commands)
         return CORES_UNBOUND;
-    bool is_python =
-        is_kind(record, "run") && python_program(record->arguments, record->argument_count);
-    return is_python || is_kind(record, "train") ? CORES_FIXED : CORES_AS_MPIRUN;
+    bool is_python = task_kind_of(record)->links_library &&
+                     python_program(record->arguments, record->argument_count);
+    return is_python || task_kind_of(record)->trains_model ? CORES_FIXED : CORES_AS_MPIRUN;
 }
 
 /* A plain program would otherwise run on fewer ranks than were typed, without a word. */
@@ -116,7 +111,7 @@ static int check_slots(const struct launch_options *options, const struct task_r
                          "--host: the hosts have %u slot%s for %u ranks: expected NAME:SLOTS, or "
                          "--oversubscribe",
                          slots, slots == 1 ? "" : "s", record->workers);
-    if (is_kind(record, "plain") && slots >= record->min_workers)
+    if (task_kind_of(record)->is_plain && slots >= record->min_workers)
         say("warning: the hosts have %u slot%s, so only as many of the %u ranks run; "
             "--oversubscribe runs all",
             slots, slots == 1 ? "" : "s", record->workers);
@@ -181,12 +176,13 @@ int start_line_keep_input(const struct mpirun_line *line, const struct task_reco
                           const struct rundir *rundir, bool again, struct error *error)
 {
     char path[PATH_MAX];
-    bool is_gang = task_record_has_ranks(record), is_plain = is_gang || is_kind(record, "plain");
+    bool is_gang = task_kind_of(record)->has_ranks,
+         is_plain = is_gang || task_kind_of(record)->is_plain;
     const char *reader = is_gang ? "-1" : line->input ? line->input : is_plain ? "0" : "all";
     enum source source = find_source();
     unsetenv(INPUT_VARIABLE); /* An enclosing task may have set both. */
     unsetenv(INPUT_RANK_VARIABLE);
-    if ((!is_plain && !is_kind(record, "run")) || !strcmp(reader, "none") ||
+    if (!task_kind_of(record)->has_user_program || !strcmp(reader, "none") ||
         (script_start_has_job_step(record) &&
          source > SOURCE_DATA)) /* The step reads a terminal. */
         return ONWARD_OK;

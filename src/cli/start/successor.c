@@ -67,7 +67,7 @@ static void share_output(json_t *charter, const char *key, int fd)
 static bool can_outlive_launcher(const struct task_record *record, bool is_resident)
 {
     const struct batch_system *batch = batch_now();
-    return strcmp(record->program, "farm") != 0 && (*record->hosts || is_resident) &&
+    return !task_kind_of(record)->counts_commands && (*record->hosts || is_resident) &&
            (!batch || batch->end_job);
 }
 

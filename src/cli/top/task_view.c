@@ -51,7 +51,7 @@ int task_view_open(struct task_view *view, const struct task_options *options, s
     if (code == ONWARD_OK)
         code = rundir_read_task(view->rundir, &record, error);
     if (code == ONWARD_OK) {
-        view->is_trainer = !strcmp(record.program, "train");
+        view->is_trainer = task_kind_of(&record)->trains_model;
         view->has_fixed_ranks = rundir_has_fixed_ranks(view->rundir);
         /* A job step's first start may have another number of ranks, so no line gives one. */
         view->story = (struct rank_story){.tell = add_line, .context = view, .is_job_step = true};

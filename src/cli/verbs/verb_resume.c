@@ -13,7 +13,7 @@
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/farm/farm_conclude.h"
-#include "cli/farm/gang_conclude.h"
+#include "cli/gang/gang_conclude.h"
 #include "cli/options/launch_options.h"
 #include "cli/start/start.h"
 #include "cli/verbs/standing.h"
@@ -152,7 +152,7 @@ static bool has_file(const char *base, const char *task, const char *name)
 static int check_training(struct resume_input *input, const char *base,
                           const struct task_record *record)
 {
-    if (strcmp(record->program, "train") != 0)
+    if (!task_kind_of(record)->trains_model)
         return 0;
     bool has_result =
         has_file(base, record->task, "complete.json") && has_file(base, record->task, "result.h5");
@@ -167,16 +167,13 @@ static int resume_recorded(struct resume_input *input, const char *base,
     struct launch_options *options = &input->launch;
     struct task_record again = *record;
     char run[PATH_MAX + RUNDIR_TASK_BYTES];
-    bool is_ours = !strcmp(record->program, "train") || !strcmp(record->program, "farm") ||
-                   task_record_has_ranks(record) ||
-                   ((!strcmp(record->program, "run") || !strcmp(record->program, "plain")) &&
-                    record->argument_count > 0);
-    if (!is_ours) {
+    const struct task_kind *kind = task_kind_of(record);
+    if (kind->has_mpirun_line ? record->argument_count == 0 : !kind->member) {
         say("task %s was not started by onward: start it again in the way it was started",
             record->task);
         return EXIT_USAGE;
     }
-    if (options->only_failed && strcmp(record->program, "farm") != 0) {
+    if (options->only_failed && !kind->counts_commands) {
         say("--failed: task %s is no farm, whose commands fail one by one", record->task);
         return EXIT_USAGE;
     }
@@ -195,10 +192,10 @@ static int resume_recorded(struct resume_input *input, const char *base,
     if (input->from_step >= 0 &&
         rewind_task(base, record->task, input->from_step, &error) != ONWARD_OK)
         return say_error(&error);
-    if (!strcmp(record->program, "farm"))
+    if (kind->counts_commands)
         return farm_start(options, &again, true);
     int exit_code = start_task(options, &again, true);
-    return !strcmp(record->program, "gang") ? gang_conclude(options, &again, exit_code) : exit_code;
+    return kind->counts_seconds ? gang_conclude(options, &again, exit_code) : exit_code;
 }
 
 static int resume_main(int argc, char **argv)

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/match.h"
 #include "base/say.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/handle.h"
@@ -35,10 +34,10 @@ static void add_command_line(struct inputs *inputs)
 
 static struct inputs *collect(const struct onward *ow)
 {
-    static const char *const verbs[] = {"train", "farm", "gang", "torchrun", NULL};
-    const char *program = ow->options.program, *lines = getenv(INPUTS_LINES_VARIABLE);
-    struct inputs *inputs = inputs_create(is_one_of(program, verbs) ? program : "run", NULL);
-    if (lines && strcmp(program, "train") == 0)
+    const struct task_kind *kind = task_kind_named(ow->options.program);
+    const char *lines = getenv(INPUTS_LINES_VARIABLE);
+    struct inputs *inputs = inputs_create(kind->member ? kind->name : "run", NULL);
+    if (lines && kind->trains_model)
         inputs_add_lines(inputs, lines);
     else
         add_command_line(inputs);

@@ -36,7 +36,7 @@ static int load_record(const struct rundir *rundir, bool has_launcher, json_t **
     int code = rundir_read_task(rundir, &record, error);
     if (code != ONWARD_OK)
         return code;
-    if (has_launcher || *record.directory || strcmp(record.program, "train") == 0) {
+    if (has_launcher || *record.directory || task_kind_of(&record)->trains_model) {
         struct inputs *old = inputs_create(record.program, record.config);
         for (uint32_t i = 0; i < record.argument_count; i++)
             inputs_add_text(old, record.arguments[i]);

@@ -20,6 +20,8 @@ libstore_la_SOURCES += \
 	src/store/rundir/rundir_request.h \
 	src/store/rundir/rundir_status.c \
 	src/store/rundir/rundir_trust.c \
+	src/store/rundir/task_kind.c \
+	src/store/rundir/task_kind.h \
 	src/store/rundir/rundir_task.c \
 	src/store/rundir/script_record.c \
 	src/store/rundir/script_record.h

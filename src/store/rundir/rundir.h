@@ -21,6 +21,7 @@
 
 #include "base/error.h"
 #include "store/io/file.h"
+#include "store/rundir/task_kind.h"
 
 enum {
     RUNDIR_TASK_BYTES = 64, /* includes the NUL */
@@ -68,7 +69,7 @@ struct task_words {
  */
 struct task_record {
     char *task;
-    char *program; /* the verb, such as "train"; "plain"; or "mpirun" for a start by hand */
+    char *program; /* the name of its kind; see task_kind.h */
     char **arguments;
     uint32_t argument_count;
     char *config;    /* the absolute path of the trainer's config */
@@ -138,8 +139,7 @@ void task_record_clear(struct task_record *record);
 void task_words_clear(struct task_words *list);
 /* Returns where struct task_record holds this key of task.yaml, or NULL for an unknown key. */
 const struct record_field *task_record_field(const char *key);
-/* Returns whether the task runs a command once a rank, as onward gang and onward torchrun do. */
-bool task_record_has_ranks(const struct task_record *record);
+const struct task_kind *task_kind_of(const struct task_record *record);
 /* Returns an option's value from the arguments of such a task, or of a farm. The result is "" for
  * an option without a value, and NULL for an absent option. */
 const char *task_record_option(const struct task_record *record, const char *name);

@@ -233,7 +233,7 @@ bool rundir_has_fixed_ranks(const struct rundir *rundir)
     return is_world;
 }
 
-bool task_record_has_ranks(const struct task_record *record)
+const struct task_kind *task_kind_of(const struct task_record *record)
 {
-    return !strcmp(record->program, "gang") || !strcmp(record->program, "torchrun");
+    return task_kind_named(record->program);
 }

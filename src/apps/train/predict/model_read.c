@@ -237,7 +237,7 @@ static int load_task(struct model *model, const char *run, struct error *error)
     if (code != ONWARD_OK)
         return code;
     code = rundir_read_task(rundir, &record, error);
-    if (code == ONWARD_OK && strcmp(record.program, "train") != 0)
+    if (code == ONWARD_OK && !task_kind_of(&record)->trains_model)
         code = error_set(error, ONWARD_ERR_INPUT, "%s: expected a task of onward train", run);
     if (code == ONWARD_OK)
         code = config_load(record.config, &model->config, error);

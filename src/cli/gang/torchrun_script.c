@@ -1,5 +1,5 @@
 /* torchrun_script.c - see torchrun_script.h. */
-#include "cli/farm/torchrun_script.h"
+#include "cli/gang/torchrun_script.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* gang_conclude.c - see gang_conclude.h. The controller records the failed rank in gang.json. */
-#include "cli/farm/gang_conclude.h"
+#include "cli/gang/gang_conclude.h"
 
 #include <jansson.h>
 #include <limits.h>

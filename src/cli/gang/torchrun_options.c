@@ -1,5 +1,5 @@
 /* torchrun_options.c - see torchrun_options.h. */
-#include "cli/farm/torchrun_options.h"
+#include "cli/gang/torchrun_options.h"
 
 #include <ctype.h>
 #include <stdio.h>

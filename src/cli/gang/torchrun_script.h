@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cli/farm/torchrun_options.h"
+#include "cli/gang/torchrun_options.h"
 
 enum { TORCHRUN_PYTHON_WORDS = 3 };
 

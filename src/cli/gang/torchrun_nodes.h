@@ -6,7 +6,7 @@
 #define CLI_TORCHRUN_NODES_H
 
 #include "cli/base/options.h"
-#include "cli/farm/torchrun_options.h"
+#include "cli/gang/torchrun_options.h"
 #include "cli/options/launch_options.h"
 
 /* Sets the workers and hosts of `launch`, and passes on what onward-gang needs. Returns false if

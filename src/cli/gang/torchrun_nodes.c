@@ -1,5 +1,5 @@
 /* torchrun_nodes.c - see torchrun_nodes.h. */
-#include "cli/farm/torchrun_nodes.h"
+#include "cli/gang/torchrun_nodes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
