@@ -16,7 +16,7 @@
 #define JOB_FILES_LOGS "logs"        /* a folder of marks; see files/step_logs.h */
 #define JOB_FILES_RENAMED "renamed"  /* old and new paths in turn, each with a zero */
 #define JOB_FILES_REFUSED "refused"  /* The job script has changed an input. */
-#define JOB_FILES_GAP "gap"          /* The transcript may lack the last lines of rank 0. */
+#define JOB_FILES_PRINTED JOB_FILES_COPIES "/printed" /* see world/own_transcript.h */
 
 /* The letters of JOB_FILES_WRITTEN. */
 enum {

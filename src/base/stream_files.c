@@ -7,9 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 enum { NAME_BYTES = 64, TEXT_BYTES = 128, MOST_TEES = 4, MOST_ARGUMENT_BYTES = 16384 };
+enum { PSEUDOTERMINAL_MAJOR = 136 };
 
 static size_t read_fact(pid_t pid, const char *fact, char *text, size_t text_bytes)
 {
@@ -89,6 +91,8 @@ static void follow(pid_t pid, int fd, int depth, struct stream_files *files)
         return;
     if (S_ISREG(status.st_mode) && files->count < STREAM_MOST_FILES)
         add_file(pid, fd, files);
+    /* srun --unbuffered reads a rank's output from a pseudoterminal. */
+    files->has_reader |= S_ISCHR(status.st_mode) && major(status.st_rdev) == PSEUDOTERMINAL_MAJOR;
     if (!S_ISFIFO(status.st_mode) && !S_ISSOCK(status.st_mode))
         return;
     pid_t tee = depth < MOST_TEES ? find_tee(&status) : 0;

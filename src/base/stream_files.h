@@ -10,7 +10,7 @@ enum { STREAM_MOST_FILES = 8 };
 
 struct stream_files {
     int count;
-    bool has_reader; /* The bytes also reach a pipe that no `tee` reads. */
+    bool has_reader; /* The bytes also reach a terminal, or a pipe that no `tee` reads. */
     struct stream_file {
         char path[PATH_MAX];
         pid_t pid; /* This process or a `tee` has the file open, */

@@ -20,6 +20,7 @@ libonward_block_la_SOURCES = \
 	src/world/items.c \
 	src/world/libraries.c \
 	src/world/outputs.c \
+	src/world/own_transcript.c \
 	src/world/phases.c \
 	src/world/repeated_output.c \
 	src/world/units.c

@@ -148,13 +148,17 @@ int job_find_node(const char *name, size_t length)
     return -1;
 }
 
+int job_own_node(void)
+{
+    const char *of_slurm = getenv("SLURMD_NODENAME");
+    int index = job_find_node(files.host, strcspn(files.host, "."));
+    return index < 0 && of_slurm ? job_find_node(of_slurm, strcspn(of_slurm, ".")) : index;
+}
+
 void job_note_node(void)
 {
     char path[PATH_MAX];
-    const char *of_slurm = getenv("SLURMD_NODENAME");
-    int index = job_find_node(files.host, strcspn(files.host, "."));
-    if (index < 0 && of_slurm)
-        index = job_find_node(of_slurm, strcspn(of_slurm, "."));
+    int index = job_own_node();
     if (index >= 0 && job_path(path, "node.%d", files.rank))
         path_mark_number(path, index);
 }

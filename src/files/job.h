@@ -32,6 +32,7 @@ bool job_may_have_lost_node(void);
 
 /* Returns the index of the node whose name has these bytes, or -1. */
 int job_find_node(const char *name, size_t length);
+int job_own_node(void);
 /* Notes the node on which this rank has begun. The script looks there for the rank's outputs. */
 void job_note_node(void);
 int job_node_of(int rank);

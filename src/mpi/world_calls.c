@@ -7,9 +7,10 @@
 enum { NAP_NS = 1000000 };
 
 static MPI_Comm world, self;
-static bool has_opened, is_replaced, seems_finalized;
+static bool seems_finalized;
+static void (*on_finalize)(void); /* NULL until the world is replaced */
 
-void world_calls_begin(MPI_Comm team)
+void world_calls_begin(MPI_Comm team, void (*finalize)(void))
 {
     MPI_Comm_dup(team, &world);
     MPI_Comm_dup(MPI_COMM_SELF, &self);
@@ -17,7 +18,7 @@ void world_calls_begin(MPI_Comm team)
     MPI_Comm_set_name(world, "MPI_COMM_WORLD");
     MPI_Comm_set_name(self, "MPI_COMM_SELF");
     program_replace_world(&world, &self);
-    is_replaced = true;
+    on_finalize = finalize;
 }
 
 /* One rank may write results for long, so the others sleep. --hang bounds the wait. */
@@ -84,18 +85,9 @@ bool world_calls_set_pointers(const struct world_pointers *pointers)
 void world_calls_end(void)
 {
     program_replace_world(NULL, NULL);
-    is_replaced = seems_finalized = false;
+    on_finalize = NULL;
+    seems_finalized = false;
     MPI_Finalize();
-}
-
-/* Below a profiler, both names of MPI_Init come here. */
-static int open_once(int code)
-{
-    bool opens = code == MPI_SUCCESS && !has_opened;
-    has_opened |= opens;
-    if (opens)
-        world_open();
-    return code;
 }
 
 /* Libraries clean up when the attributes of MPI_COMM_SELF are deleted, and may still communicate.
@@ -107,15 +99,12 @@ static int seem_to_finalize(void)
         return MPI_ERR_OTHER;
     MPI_Comm_free(&ending);
     self = MPI_COMM_SELF;
-    world_finalize();
+    on_finalize();
     seems_finalized = true;
     return MPI_SUCCESS;
 }
 
 /* clang-format off */
-INTERCEPT(Init, (int *argc, char ***argv), open_once(next(argc, argv)))
-INTERCEPT(Init_thread, (int *argc, char ***argv, int required, int *provided),
-          open_once(next(argc, argv, required, provided)))
-INTERCEPT(Finalize, (void), is_replaced ? seem_to_finalize() : next())
+INTERCEPT(Finalize, (void), on_finalize ? seem_to_finalize() : next())
 INTERCEPT(Finalized, (int *flag), seems_finalized ? (*flag = 1, MPI_SUCCESS) : next(flag))
 /* clang-format on */

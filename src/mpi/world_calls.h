@@ -7,13 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The wrappers call these two, which src/world defines: the first once MPI has started, and the
- * second in place of MPI_Finalize after world_calls_begin. */
-void world_open(void);
-void world_finalize(void);
-
-/* Makes a duplicate of the team the program's world. Collective over the team. */
-void world_calls_begin(MPI_Comm team);
+/* Makes a duplicate of the team the program's world. Collective over the team. `finalize` then runs
+ * in place of MPI_Finalize. */
+void world_calls_begin(MPI_Comm team, void (*finalize)(void));
 /* Waits for all ranks, and returns whether they have the same number. */
 bool world_calls_agree(long long number);
 

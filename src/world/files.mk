@@ -22,6 +22,8 @@ libonward_world_la_SOURCES = \
 	src/world/outputs.c \
 	src/world/outputs.h \
 	src/world/own_member.c \
+	src/world/own_transcript.c \
+	src/world/own_transcript.h \
 	src/world/phases.c \
 	src/world/phases.h \
 	src/world/repeated_output.c \

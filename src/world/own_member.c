@@ -14,6 +14,7 @@
 #include "base/job_step.h"
 #include "base/say.h"
 #include "files/files.h"
+#include "mpi/intercept.h"
 #include "mpi/world_calls.h"
 #include "runtime/member/deferred_signals.h"
 #include "runtime/member/watchdog.h"
@@ -168,7 +169,13 @@ static void begin_phases(struct onward *ow)
     phases_begin(&start, items);
 }
 
-void world_open(void)
+static void world_finalize(void)
+{
+    mark_place(world.ow, BEAT_FINAL);
+    phases_finalize(world_calls_agree);
+}
+
+static void world_open(void)
 {
     struct onward_options options;
     onward_options_init(&options);
@@ -191,7 +198,7 @@ void world_open(void)
         leave();
     (void)
         checkpoint_may_thread(); /* This loads HDF5, so that the first copy shows its true cost. */
-    world_calls_begin(ow->role.comm);
+    world_calls_begin(ow->role.comm, world_finalize);
     mark_place(ow, BEAT_FINAL); /* Like final work, the setup has no time limit but --hang. */
     begin_phases(ow);
 }
@@ -250,12 +257,6 @@ bool member_end_save(void)
     return member_end_step();
 }
 
-void world_finalize(void)
-{
-    mark_place(world.ow, BEAT_FINAL);
-    phases_finalize(world_calls_agree);
-}
-
 void member_end_loop(bool ends_step)
 {
     struct onward *ow = world.ow;
@@ -265,3 +266,22 @@ void member_end_loop(bool ends_step)
     if (onward_next(ow, &role) != ONWARD_FINISH)
         leave();
 }
+
+/* ---- the start of MPI ---- */
+
+/* Below a profiler, both names of MPI_Init come here. */
+static int open_once(int code)
+{
+    static bool has_opened;
+    bool opens = code == MPI_SUCCESS && !has_opened;
+    has_opened |= opens;
+    if (opens)
+        world_open();
+    return code;
+}
+
+/* clang-format off */
+INTERCEPT(Init, (int *argc, char ***argv), open_once(next(argc, argv)))
+INTERCEPT(Init_thread, (int *argc, char ***argv, int required, int *provided),
+          open_once(next(argc, argv, required, provided)))
+/* clang-format on */

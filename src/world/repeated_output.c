@@ -14,6 +14,7 @@
 #include "files/job.h"
 #include "files/journal.h"
 #include "world/libraries.h"
+#include "world/own_transcript.h"
 
 enum { STREAMS = 2, LAST_WORDS_BYTES = 4096 };
 
@@ -21,9 +22,8 @@ struct stream {
     char own_log[PATH_MAX]; /* a log that may have lost lines which were shown, or "" */
     off_t unlogged;         /* where the lines behind the newest note begin in `muted` */
     int real, muted;
-    off_t held;   /* where the interrupted step's lines begin in `muted` */
-    char *shown;  /* the end of the log, or NULL */
-    bool has_gap; /* The log may lack lines of earlier steps too, so all repeated ones are held. */
+    off_t held;  /* where the interrupted step's lines begin in `muted` */
+    char *shown; /* the end of the log, or NULL */
 };
 
 static struct {
@@ -95,15 +95,9 @@ static bool open_stream(struct stream *stream, int fd)
            (stream->real = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)) >= 0;
 }
 
-static bool name_gap(char path[PATH_MAX])
-{
-    return files.rank == 0 && job_path(path, JOB_FILES_GAP);
-}
-
 /* Lines from before MPI_Init that are still buffered have been shown too, so nothing is flushed. */
 void repeated_output_begin(bool restores)
 {
-    char gap[PATH_MAX];
     if (!files.job.is_on)
         return;
     files_lock();
@@ -114,12 +108,13 @@ void repeated_output_begin(bool restores)
         static struct stream_files found;
         stream_files_find(STDOUT_FILENO + i, &found);
         output.streams[i].shown = restores ? read_shown(&found, STDOUT_FILENO + i) : NULL;
-        output.streams[i].has_gap =
-            output.streams[i].shown && found.count == 0 && name_gap(gap) && path_exists(gap);
         for (int k = 0; k < found.count; k++)
             if (entry_host(found.at[k].path) || (output.begins_anew && found.has_reader))
                 path_join(output.streams[i].own_log, found.at[k].path, "");
     }
+    files_unlock(); /* A fork takes the lock. */
+    own_transcript_begin();
+    files_lock();
     output.begins_anew &= output.streams[0].shown != NULL;
     if (output.mark && restores && open_stream(&output.streams[0], STDOUT_FILENO) &&
         open_stream(&output.streams[1], STDERR_FILENO))
@@ -145,10 +140,9 @@ static const char *find_anchor(const struct stream *stream)
 /* Returns where the held lines begin that the log lacks. */
 static off_t skip_shown(const struct stream *stream)
 {
-    char *held =
-        stream->shown && (!output.mark->is_stopped || output.begins_anew || stream->has_gap)
-            ? shown_read(stream->muted, stream->held, stream->held + SHOWN_TAIL_BYTES)
-            : NULL;
+    char *held = stream->shown && (!output.mark->is_stopped || output.begins_anew)
+                     ? shown_read(stream->muted, stream->held, stream->held + SHOWN_TAIL_BYTES)
+                     : NULL;
     off_t offset = stream->held + (held ? (off_t)shown_length(held, find_anchor(stream)) : 0);
     free(held);
     return offset;
@@ -193,7 +187,6 @@ static void fill_new_log(const struct stream *stream)
 
 static void show(void)
 {
-    char gap[PATH_MAX];
     if (output.state == SHOWN)
         return;
     fflush(NULL);
@@ -208,8 +201,6 @@ static void show(void)
                : last > 0                                 ? last
                                                           : 0);
     }
-    if (output.state == HELD && name_gap(gap))
-        rmdir(gap);
     files_unlock();
     output.state = SHOWN;
 }
@@ -256,8 +247,7 @@ void repeated_output_pass(int64_t step)
     if (output.state == MUTED) {
         for (struct stream *stream = output.streams; stream < output.streams + STREAMS; stream++) {
             bool is_logged = step <= output.mark->noted_step || stream->held < 0;
-            if (!stream->has_gap || stream->held < 0)
-                stream->held = output.begins_anew ? 0 : lseek(stream->muted, 0, SEEK_END);
+            stream->held = output.begins_anew ? 0 : lseek(stream->muted, 0, SEEK_END);
             stream->unlogged = is_logged ? stream->held : stream->unlogged;
         }
         if (step < output.mark->step)
@@ -277,9 +267,11 @@ void repeated_output_stop(void)
 {
     if (output.mark && output.state == SHOWN)
         output.mark->is_stopped = true;
+    own_transcript_end();
 }
 
 void repeated_output_end(void)
 {
     show();
+    own_transcript_end();
 }

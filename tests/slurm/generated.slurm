@@ -3,7 +3,7 @@
 # files that it has undisturbed and without onward. SEEDS chooses the jobs, as in '7 20-29', and JOBS_AT_ONCE how many run together.
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
-: "${MPICH:=$builddir/mpich/bin}" "${SEEDS:=1-100}" "${JOBS_AT_ONCE:=8}"
+: "${MPICH:=$builddir/mpich/bin}" "${SEEDS:=1-100 179 266 278}" "${JOBS_AT_ONCE:=8}"
 [ -x "$MPICH/mpicc" ] || { echo "no MPICH here: scripts/setup --mpich"; exit 77; }
 [ -e "$builddir/pypi/installed" ] || { echo "no PyTorch here: scripts/setup-pypi"; exit 77; }
 generator=$srcdir/tests/slurm/generated

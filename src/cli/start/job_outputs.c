@@ -352,13 +352,12 @@ _Noreturn static void keep_while_running(void)
 
 /* The lines of a job step pass through the script's node. A first rank on another node has gone on
  * printing after that node was lost. */
-static void fill_gap(void)
+static void look_for_gap(void)
 {
     json_t *layout = run_file_load(outputs.run, JOB_STEP_FOLDER "/layout.json");
     const char *first = json_string_value(json_array_get(json_object_get(layout, "nodes"), 0));
     if (first && !(begins_with(list_nodes(), first) && list_nodes()[strlen(first)] == ','))
-        transcript_fill_gap(
-            event_text(json_array_get(json_object_get(layout, "ranks"), 0), "name"));
+        transcript_note_gap();
     json_decref(layout);
 }
 
@@ -369,7 +368,7 @@ void job_outputs_run(void)
     if (outputs.rundir && outputs.has_transcript)
         transcript_begin(outputs.run, batch_job() ? batch_job() : "", outputs.is_successor);
     if (outputs.rundir && outputs.has_transcript && outputs.is_successor)
-        fill_gap();
+        look_for_gap();
 }
 
 /* ---- the end ---- */

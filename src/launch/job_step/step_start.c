@@ -16,6 +16,7 @@
 #include "launch/batch/job_script.h"
 #include "launch/job_step/step_environment.h"
 #include "launch/job_step/step_line.h"
+#include "launch/outputs/transcript.h"
 #include "launch/programs/first_versions.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
@@ -226,7 +227,7 @@ static bool build_line(struct job_step *step, const struct texts *given, struct 
     return is_built;
 }
 
-/* The keepers are killing the code, whose files are about to be cut. */
+/* The keepers are killing the step, whose files are about to be cut or read. */
 static void await_last_writes(struct job_step *step)
 {
     for (double end_s = clock_now_s() + last_write_s; clock_now_s() < end_s;)
@@ -311,4 +312,9 @@ void step_start_end(struct job_step *step, bool with_grace)
         child_close(launcher);
     }
     launcher->pid = 0;
+    if (transcript_has_gap()) {
+        await_last_writes(step);
+        transcript_fill_gap(step->record.layout.rank_count ? step->record.layout.ranks[0].name
+                                                           : "");
+    }
 }

@@ -40,6 +40,7 @@ static struct stream {
     const char *run, *job;
     char path[PATH_MAX]; /* of the transcript */
     bool is_merged;      /* Standard error goes the same way. */
+    bool has_gap;
     struct stream_files files;
     bool lacks[STREAM_MOST_FILES];
     struct child relay;
@@ -409,12 +410,8 @@ void transcript_begin(const char *run, const char *job, bool is_successor)
         say("warning: the line's output is not kept for the next allocation: %s", strerror(errno));
 }
 
-/* A script's rank has a transcript of its own. */
-static void show_lost_lines(const struct stream *stream, int fd, const char *rank_name)
+static void show_lost_lines(const struct stream *stream, int fd, const char *path)
 {
-    char path[2 * PATH_MAX];
-    snprintf(path, sizeof path, "%s/script/%s.%.100s", stream->run,
-             fd == STDOUT_FILENO ? "stdout" : "stderr", rank_name);
     char *printed = shown_read_tail(path, SHOWN_TAIL_BYTES / 16),
          *arrived = shown_read_tail(stream->path, SHOWN_TAIL_BYTES);
     size_t length = printed && arrived ? shown_length(printed, arrived) : 0;
@@ -424,12 +421,26 @@ static void show_lost_lines(const struct stream *stream, int fd, const char *ran
     free(arrived);
 }
 
+void transcript_note_gap(void)
+{
+    streams[0].has_gap = true;
+}
+
+bool transcript_has_gap(void)
+{
+    return streams[0].has_gap;
+}
+
 void transcript_fill_gap(const char *rank_name)
 {
-    char path[PATH_MAX];
-    show_lost_lines(&streams[0], STDOUT_FILENO, rank_name);
-    show_lost_lines(&streams[!streams[0].is_merged], STDERR_FILENO, rank_name);
-    (void)mkdir(line_files_path(path, streams[0].run, JOB_FILES_GAP), 0700);
+    char path[2 * PATH_MAX];
+    const char *run = streams[0].run;
+    streams[0].has_gap = false;
+    show_lost_lines(&streams[0], STDOUT_FILENO, line_files_path(path, run, JOB_FILES_PRINTED));
+    snprintf(path, sizeof path, "%s/script/stdout.%.100s", run, rank_name);
+    show_lost_lines(&streams[0], STDOUT_FILENO, path);
+    snprintf(path, sizeof path, "%s/script/stderr.%.100s", run, rank_name);
+    show_lost_lines(&streams[!streams[0].is_merged], STDERR_FILENO, path);
     for (int i = 0; i < streams[0].files.count; i++)
         say("warning: %.400s may lack or repeat lines that were printed just after the job "
             "script's node was lost",

@@ -16,8 +16,10 @@ void transcript_forget(const char *run);
 /* Puts the relays between this process and its streams. A successor cannot reach the script's
  * pipes, so its relays write to the files behind them. */
 void transcript_begin(const char *run, const char *job, bool is_successor);
-/* A successor calls this if rank 0 has gone on printing into the lost launcher's srun. The lines of
- * a script are shown at once, and those of the block when it repeats their steps. */
+/* A successor notes a gap if rank 0 prints on into the lost launcher's srun. */
+void transcript_note_gap(void);
+bool transcript_has_gap(void);
+/* Shows the lost lines from that rank's own transcript. Call this once the rank has ended. */
 void transcript_fill_gap(const char *rank_name);
 /* Waits for the relays, and gives this process its streams back. */
 void transcript_end(void);
