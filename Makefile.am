@@ -321,7 +321,7 @@ run_scenarios = rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
 # Each has a lab of its own, and waits most of its time.
 scenario_jobs = 2
 check-lab: scenario_logs = $(lab_tests:.lab=.log) $(lab_more_tests:.lab=.log)
-check-lab check-lab-quick: all trial heat heavy journal stencil astray worldly $(ridge_test_programs)
+check-lab check-lab-quick: all trial heat heavy journal stencil astray worldly writers $(ridge_test_programs)
 	@$(run_scenarios)
 check-lab-quick: scenario_logs = $(lab_tests:.lab=.log)
 

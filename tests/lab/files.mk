@@ -65,6 +65,8 @@ lab_more_tests = \
 	tests/lab/mpich.lab \
 	tests/lab/mpich_block.lab \
 	tests/lab/names.lab \
+	tests/lab/nfs.lab \
+	tests/lab/nfs_job.lab \
 	tests/lab/node_loss.lab \
 	tests/lab/odd_path.lab \
 	tests/lab/one_by_one.lab \
@@ -99,4 +101,5 @@ lab_more_tests = \
 	tests/lab/fsdp_hosts.lab \
 	tests/lab/fsdp_memory.lab
 EXTRA_DIST += tests/lab/catch_up.py tests/lab/colleague.sh tests/lab/other_user_wheel.lab
+EXTRA_DIST += tests/lab/guest tests/lab/nfs.sh
 EXTRA_DIST += tests/lab/heavy.sh tests/lab/link tests/lab/links.sh tests/lab/takeover.sh tests/lab/cached_mount.py

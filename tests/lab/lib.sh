@@ -338,13 +338,16 @@ answer_ask() { # BASE: as with ssh, the words become a line for the shell there,
 # serve_ssh: as serve_agents, but $work/agent is the real ssh, and each host runs an sshd with a key made for this run
 serve_ssh() {
     [ -x /usr/sbin/sshd ] || { echo "skipped: no sshd here (scripts/setup --lab)"; exit 77; }
+    write_ssh_files
+    for host in $hosts; do start_sshd "$host"; done
+}
+write_ssh_files() {
     ssh-keygen -q -t ed25519 -N '' -f "$work/key"
     echo "* $(cat "$work/key.pub")" >"$work/known_hosts"
     printf '%s\n' "HostKey $work/key" "AuthorizedKeysFile $work/key.pub" 'StrictModes no' 'PasswordAuthentication no' >"$work/sshd_config"
     printf '%s\n' "IdentityFile $work/key" "UserKnownHostsFile $work/known_hosts" 'BatchMode yes' >"$work/ssh_config"
     printf '#!/bin/sh\nexec ssh -F "%s" "$@"\n' "$work/ssh_config" >"$work/agent"
     chmod +x "$work/agent"
-    for host in $hosts; do start_sshd "$host"; done
 }
 start_sshd() { on "$1" "mkdir -p /run/sshd && /usr/sbin/sshd -f '$work/sshd_config'"; }
 

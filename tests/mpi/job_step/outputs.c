@@ -39,6 +39,18 @@ static int takes_cue(const char *name, const char *cue)
     return unlink(path) == 0;
 }
 
+/* The warning goes to the script's shell, unless $CUES/launcher names another process. */
+static void send_warning(void)
+{
+    char path[PATH_MAX];
+    int pid = atoi(getenv("SLURM_TASK_PID"));
+    snprintf(path, sizeof path, "%s/launcher", getenv("CUES"));
+    FILE *file = fopen(path, "r");
+    if (file && (fscanf(file, "%d", &pid) != 1 || fclose(file) != 0))
+        errx(1, "%s: expected a process ID", path);
+    kill(pid, SIGTERM);
+}
+
 int main(int argc, char **argv)
 {
     int value = 1, waits = 0;
@@ -67,7 +79,7 @@ int main(int argc, char **argv)
         printf("line %s: %d\n", name, value);
         save(folder, "model", step, value, step == 2 ? LARGE_BYTES : 0);
         if (step++ == 5 && (waits = takes_cue(name, "stop")))
-            kill(atoi(getenv("SLURM_TASK_PID")), SIGTERM);
+            send_warning();
     }
     MPI_Barrier(MPI_COMM_WORLD);
     fclose(log);

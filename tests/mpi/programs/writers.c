@@ -1,6 +1,6 @@
 /* writers.c - a program with onward_world.h that writes its files in many ways, and knows nothing
  * of restores. With "cuts" it instead cuts its own log back, and with "hdf5" it keeps such a file
- * open.
+ * open. With "apart" no two ranks write to one file, which NFS makes slow or unsafe.
  *
  *     writers CASE STEPS [FILE]
  *
@@ -15,7 +15,7 @@
 
 #include "onward_world.h"
 
-static int rank, step;
+static int rank, step, shares;
 static FILE *own_log, *shared_log, *counted;
 static MPI_File parts, ordered;
 
@@ -46,8 +46,10 @@ static void set_up(void)
     snprintf(path, sizeof path, "out/log.%d", rank);
     own_log = must_open(path, "w");
     fputs("head\n", own_log);
-    shared_log = must_open("out/shared", "a");
     counted = rank == 0 ? must_open("out/counted", "w") : NULL;
+    if (!shares)
+        return;
+    shared_log = must_open("out/shared", "a");
     MPI_File_open(MPI_COMM_WORLD, "out/parts", mode, MPI_INFO_NULL, &parts);
     MPI_File_seek(parts, rank * 100000, MPI_SEEK_SET);
     MPI_File_open(MPI_COMM_WORLD, "out/ordered", mode, MPI_INFO_NULL, &ordered);
@@ -57,10 +59,12 @@ static void write_step(void)
 {
     char path[32];
     fprintf(own_log, "%d\n", step);
-    fprintf(shared_log, "%d\n", step);
-    fflush(shared_log);
-    MPI_File_write(parts, &step, 1, MPI_INT, MPI_STATUS_IGNORE);
-    MPI_File_write_ordered(ordered, &step, 1, MPI_INT, MPI_STATUS_IGNORE);
+    if (shares) {
+        fprintf(shared_log, "%d\n", step);
+        fflush(shared_log);
+        MPI_File_write(parts, &step, 1, MPI_INT, MPI_STATUS_IGNORE);
+        MPI_File_write_ordered(ordered, &step, 1, MPI_INT, MPI_STATUS_IGNORE);
+    }
     if (rank != 0)
         return;
     rewind(counted);
@@ -117,6 +121,7 @@ int main(int argc, char **argv)
         cut_own_log(steps);
         return MPI_Finalize();
     }
+    shares = strcmp(argv[1], "apart") != 0;
     set_up();
     hid_t fields = !strcmp(argv[1], "hdf5") && rank == 0 ? open_fields() : H5I_INVALID_HID;
     for (; step < steps; step++) {
@@ -130,7 +135,9 @@ int main(int argc, char **argv)
         if (argc > 3 && access(argv[3], F_OK) != 0)
             usleep(step < steps / 2 ? 20000 : 200000);
     }
-    MPI_File_close(&parts);
-    MPI_File_close(&ordered);
+    if (shares) {
+        MPI_File_close(&parts);
+        MPI_File_close(&ordered);
+    }
     return MPI_Finalize();
 }
