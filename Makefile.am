@@ -401,7 +401,7 @@ include bench/files.mk
 EXTRA_PROGRAMS = $(bench_programs)
 bench: all trial $(bench_programs)
 	MPIRUN='$(MPIRUN)' builddir=. $(SHELL) $(srcdir)/bench/run
-.PHONY: check-systems soak-sickness soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-scale bench-sharded bench-slow bench-job-steps
+.PHONY: check-systems soak-sickness soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-ranks bench-scale bench-sharded bench-slow bench-job-steps
 
 clean-local:
 	rm -rf sanitize fuzz lab-work goodput goodput-venv

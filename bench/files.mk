@@ -49,12 +49,17 @@ bench_ridge_SOURCES = bench/ridge.c bench/bench.h
 
 # How the costs grow with the number of members and of hosts; see doc/developers/scale.md. The hosts need root.
 SCALE_HOSTS = 2 8 32 128
-bench-scale: all heavy trial bench-empty bench-loss bench-members bench-step bench-sum
+bench-scale: all bench-ranks heavy trial bench-empty bench-loss bench-members bench-step bench-sum
 	@$(SHELL) $(srcdir)/bench/members .
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/scale $(SCALE_HOSTS)
 	@printf '\n| hosts | ranks that change their host | pause, ms |\n| --- | --- | --- |\n'
 	@for size in 4 12 40; do builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/restore-lab $$size || exit; done
 EXTRA_DIST += bench/members bench/restore-lab bench/scale bench/scale-lab
+
+# Many ranks in a job step; see doc/developers/job-steps.md. It needs root, MPICH's mpiexec and 10 GB of memory.
+bench-ranks: all
+	@for part in memory thousand standstill; do builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/ranks-lab $$part || exit; done
+EXTRA_DIST += bench/ranks-lab
 
 # Training on data larger than memory. It needs root, fio, h5py and DATA_GB free in $TMPDIR.
 DATA_GB = 50

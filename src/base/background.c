@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { STACK_BYTES = 2 * 1024 * 1024 }; /* large enough for HDF5 calls */
@@ -58,4 +59,68 @@ bool background_is_done(const struct background_task *task)
 void background_end(struct background_task *task)
 {
     pthread_join(task->thread, NULL);
+}
+
+struct jobs {
+    background_job *job;
+    void *context;
+    uint32_t count;
+    _Atomic uint32_t next;
+    _Atomic int64_t helpers_ns;
+    atomic_int code;
+    struct error *error; /* belongs to the thread that has set `code` */
+};
+
+static _Thread_local int64_t helpers_ns;
+
+int64_t background_own_ns(void)
+{
+    struct timespec used = {0};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return (int64_t)used.tv_sec * 1000000000 + used.tv_nsec;
+}
+
+int64_t background_helpers_ns(void)
+{
+    return helpers_ns;
+}
+
+static void take_jobs(struct jobs *jobs)
+{
+    for (uint32_t index; jobs->code == ONWARD_OK && (index = jobs->next++) < jobs->count;) {
+        struct error error = {0};
+        int code = jobs->job(jobs->context, index, &error), expected = ONWARD_OK;
+        if (code != ONWARD_OK && atomic_compare_exchange_strong(&jobs->code, &expected, code) &&
+            jobs->error)
+            *jobs->error = error;
+    }
+}
+
+static void *help(void *argument)
+{
+    struct jobs *jobs = argument;
+    take_jobs(jobs);
+    jobs->helpers_ns += background_own_ns();
+    return NULL;
+}
+
+uint32_t background_count_threads(uint32_t job_count)
+{
+    return job_count < BACKGROUND_MOST_THREADS ? job_count : BACKGROUND_MOST_THREADS;
+}
+
+/* If a helper cannot be started, the other threads do its share. */
+int background_for_each(uint32_t count, background_job *job, void *context, struct error *error)
+{
+    struct jobs jobs = {.job = job, .context = context, .count = count, .error = error};
+    pthread_t helpers[BACKGROUND_MOST_THREADS];
+    uint32_t started = 0;
+    while (started + 1 < background_count_threads(count) &&
+           background_start(&helpers[started], help, &jobs, NULL) == ONWARD_OK)
+        started++;
+    take_jobs(&jobs);
+    while (started > 0)
+        pthread_join(helpers[--started], NULL);
+    helpers_ns += jobs.helpers_ns;
+    return jobs.code;
 }

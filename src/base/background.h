@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/error.h"
 
@@ -33,5 +34,18 @@ int background_begin(struct background_task *task, enum background_priority prio
 /* Whether background_end would return at once. */
 bool background_is_done(const struct background_task *task);
 void background_end(struct background_task *task); /* waits for the thread */
+
+/* So many threads fill a host's link, and leave most of a large host's cores alone. */
+enum { BACKGROUND_MOST_THREADS = 8 };
+
+typedef int background_job(void *context, uint32_t index, struct error *error);
+/* Calls `job` for each index below `count`, in the caller's thread and in helpers of its priority.
+ * Returns when all calls have ended. No call begins after the first error, which is the result. */
+int background_for_each(uint32_t count, background_job *job, void *context, struct error *error);
+/* Returns how many threads share so many jobs. */
+uint32_t background_count_threads(uint32_t job_count);
+/* Return the processor time of the calling thread, and of all helpers that it has had. */
+int64_t background_own_ns(void);
+int64_t background_helpers_ns(void);
 
 #endif

@@ -21,10 +21,21 @@
 #define SCRIPT_DRILL_VARIABLE "ONWARD_SCRIPT_DRILL"  /* the role of the run, and its steps or 0 */
 
 /* The members get the step's number, which is 0 if too few nodes are left for a step. A member
- * listens at the address, followed by a slash and its rank. */
+ * listens at the address, followed by a slash and the number, for each of its ranks. The address
+ * becomes a key of the board once all members listen. */
 #define JOB_STEP_NUMBER_VARIABLE "ONWARD_JOB_STEP_NUMBER"
 #define JOB_STEP_ADDRESS_VARIABLE "ONWARD_MEMBERS_ADDRESS"
+/* The path of a JSON array with the member of each rank, or the second text if member r serves
+ * only rank r. The variable is always set, since a keeper may pass on that of an earlier start. */
+#define JOB_STEP_SERVED_VARIABLE "ONWARD_SERVED_RANKS"
+#define JOB_STEP_ONE_EACH "one-each"
 /* This key of the board says that the step of that number has ended with status 0. */
 #define JOB_STEP_ENDED_KEY "job step %lld has ended"
+
+enum {
+    JOB_STEP_MAX_RANKS = 65536,      /* Each one is a shard of a checkpoint. */
+    JOB_STEP_MAX_MEMBER_RANKS = 256, /* One message tells the controller of their shards. */
+    JOB_STEP_RANK_DESCRIPTORS = 12   /* A member needs up to so many for each of its ranks. */
+};
 
 #endif

@@ -19,7 +19,7 @@
 #include "files/files.h"
 
 /* The launcher bounds the roll call, and ends the step if a member does not come. */
-static const double member_s = 3600, kill_s = 60, look_s = 0.01;
+static const double member_s = 3600, kill_s = 60, look_s = 2;
 
 void member_link_await_end(void)
 {
@@ -115,14 +115,15 @@ static char *write_report(const struct member_link *link, int rank, int ranks)
 
 /* All hosts have the same plan, and only this host's keeper can be reached. Returns the launcher's
  * answer, or NULL. */
-static json_t *call_launcher(const json_t *plan, const char *report)
+static json_t *call_launcher(struct member_link *link, const json_t *plan, const char *report)
 {
     const json_t *keepers = json_object_get(plan, "keepers");
     int call = -1;
-    for (size_t i = 0; report && call < 0 && i < json_array_size(keepers); i++) {
-        const char *address = json_string_value(json_array_get(keepers, i));
-        if ((call = keeper_call_at(address, report)) >= 0)
-            onward_files_use_keeper(address);
+    for (size_t i = 0; report && call < 0 && json_is_string(json_array_get(keepers, i)); i++) {
+        snprintf(link->keeper, sizeof link->keeper, "%s",
+                 json_string_value(json_array_get(keepers, i)));
+        if ((call = keeper_call_at(link->keeper, report)) >= 0)
+            onward_files_use_keeper(link->keeper);
     }
     bool is_reached = call >= 0;
     char *text = keeper_call_await(&call, member_s);
@@ -146,14 +147,22 @@ static int share_counter(struct member_link *link, struct error *error)
     return link->counter ? ONWARD_OK : error->code;
 }
 
+/* The rank sleeps at its keeper until the members listen, and looks in case that news is lost. */
 static int connect_member(struct member_link *link, const char *members, int rank,
                           struct error *error)
 {
-    char address[WIRE_ADDRESS_BYTES];
+    char address[WIRE_ADDRESS_BYTES], request[128];
     double end_s = clock_now_s() + member_s;
     snprintf(address, sizeof address, "%.40s/%d", members, rank);
+    snprintf(request, sizeof request, "{\"kind\":\"get\",\"waits\":true,\"key\":\"%.40s\"}",
+             members);
+    int call = keeper_call_at(link->keeper, request);
     while ((link->socket = wire_connect(address)) < 0 && clock_now_s() < end_s)
-        sleep_s(look_s);
+        if (call >= 0)
+            free(keeper_call_await(&call, look_s));
+        else
+            sleep_s(look_s);
+    keeper_call_end(&call);
     if (link->socket < 0 || !receive(link, end_s))
         member_link_await_end();
     if (link->message.head.kind == SCRIPT_WELCOME && link->message.head.code == SCRIPT_VERSION)
@@ -171,7 +180,7 @@ int member_link_open(struct member_link *link, int rank, int ranks, struct error
     if (!plan)
         return error->code;
     char *report = write_report(link, rank, ranks);
-    json_t *answer = call_launcher(plan, report);
+    json_t *answer = call_launcher(link, plan, report);
     const char *members = json_string_value(json_object_get(answer, "value"));
     int code = members  ? connect_member(link, members, rank, error)
                : answer ? ONWARD_OK

@@ -15,7 +15,8 @@
 struct member_link {
     int socket; /* -1: the launcher saves nothing of this program */
     char run_directory[PATH_MAX];
-    int64_t start; /* the number of the job step */
+    char keeper[WIRE_ADDRESS_BYTES]; /* of this host */
+    int64_t start;                   /* the number of the job step */
     bool is_resumed;
     struct step_counter *counter; /* NULL without a member */
     struct wire_message message;  /* the newest one; the caller may take its descriptors */

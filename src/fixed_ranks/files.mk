@@ -1,4 +1,4 @@
-# onward-torchrun: the member that runs one rank of an unchanged script, and saves its state.
+# onward-torchrun: the member that saves the states of fixed ranks.
 libexec_PROGRAMS += onward-torchrun
 onward_torchrun_CPPFLAGS = -D_GNU_SOURCE $(libruntime_la_CPPFLAGS)
 onward_torchrun_LDADD = libgang.la $(onward_parts) $(MPI_LIBS)
@@ -13,6 +13,8 @@ onward_torchrun_SOURCES = \
 	src/fixed_ranks/protocol.h \
 	src/fixed_ranks/rank_process.c \
 	src/fixed_ranks/rank_process.h \
+	src/fixed_ranks/rank_watch.c \
+	src/fixed_ranks/rank_watch.h \
 	src/fixed_ranks/retries.c \
 	src/fixed_ranks/retries.h \
 	src/fixed_ranks/room.c \

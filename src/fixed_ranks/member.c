@@ -10,7 +10,9 @@
  *
  * The script waits for no other rank here, so onward adds no barrier to its steps. A rank with the
  * block passes most steps without asking (step_counter.h). The members then trail the slowest rank,
- * and meet only at the steps at which they happen to look. */
+ * and meet only at the steps at which they happen to look.
+ *
+ * A member with several ranks answers each as it asks, and meets the others after the last. */
 #include "fixed_ranks/member.h"
 
 #include <jansson.h>
@@ -25,6 +27,7 @@
 #include "fixed_ranks/news.h"
 #include "fixed_ranks/placement.h"
 #include "fixed_ranks/protocol.h"
+#include "fixed_ranks/rank_watch.h"
 #include "fixed_ranks/room.h"
 #include "fixed_ranks/snapshot.h"
 #include "runtime/controller/control.h"
@@ -43,33 +46,8 @@ enum { SOON_STEPS = 256, NEAR_STEPS = 2 };
 static const double others_first_s = 1;
 /* Witness steps delay a stop by no more than this. */
 static const double witness_s = 2;
-
-struct member {
-    struct onward *ow;
-    struct rank_process *process;
-    struct retries retries;
-    struct snapshot snapshot;
-    struct room room;
-    struct snapshot_file *file; /* The script has it for this step's snapshot; NULL: none. */
-    bool has_room;              /* All ranks had a file for a copy, at the last meeting. */
-    struct team team;
-    uint64_t restored_bytes; /* of the part that is still in the runtime's buffer; 0: none */
-    int64_t restored_step;
-    int64_t rest_ns;                   /* when to ask for a checkpoint of the restored step again */
-    double alive_s;                    /* when the script began, or one of its loops last turned */
-    double failed_s;                   /* when an exception reached the script's top, or 0 */
-    char error[SCRIPT_TEXT_BYTES + 1]; /* that exception */
-    enum script_stage stage;           /* in which it came */
-    double stepped_s;                  /* when the first step of this start ended */
-    bool is_welcomed, has_arrived, has_stepped, is_over;
-    bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
-    bool is_stopped;  /* before the task's first step */
-    bool is_apart;    /* The ranks have been at different places after the same step. */
-    bool trails;      /* All ranks have a counter. */
-    int64_t asked_step; /* Such a rank waits at this step, which the members have not reached; 0:
-                           none. */
-    struct wire_message message;
-};
+/* A member that tells of further failed ranks delays the restart by no more than this. */
+static const double further_ends_s = 0.2;
 
 /* The values of a meeting. The members learn the maximum of each. */
 enum {
@@ -89,9 +67,52 @@ enum {
     MEET_COUNT
 };
 
+/* What the member needs of a rank before the next meeting. */
+enum awaited { AWAITS_NOTHING, AWAITS_STEP, AWAITS_SNAPSHOT };
+
+struct rank {
+    uint32_t part; /* its place among the member's ranks */
+    struct rank_process *process;
+    enum awaited awaited;
+    bool
+        has_asked; /* The rank waits at the step of `question`, which the member has not reached. */
+    struct wire_head question;
+    struct snapshot_file *file;        /* The script has it for this step's snapshot; NULL: none. */
+    bool has_saved, holds;             /* in this step; a script that holds waits for SCRIPT_GO */
+    double failed_s;                   /* when an exception reached the script's top, or 0 */
+    char error[SCRIPT_TEXT_BYTES + 1]; /* that exception */
+    enum script_stage stage;           /* in which it came */
+    bool is_welcomed, has_arrived, has_stepped;
+    bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
+};
+
+struct member {
+    struct onward *ow;
+    struct rank_processes *processes;
+    struct rank ranks[JOB_STEP_MAX_MEMBER_RANKS], *ranks_end;
+    struct rank_watch watch;
+    struct retries retries;
+    struct snapshot snapshot;
+    struct room room;
+    bool has_room; /* All ranks had a file for a copy, at the last meeting. */
+    struct team team;
+    bool has_restored; /* The parts are still in the runtime's files. */
+    int64_t restored_step;
+    int64_t step;               /* that the ranks are to end next, or that is being served */
+    int64_t values[MEET_COUNT]; /* for the meeting after that step */
+    int64_t rest_ns;            /* when to ask for a checkpoint of the restored step again */
+    double alive_s;             /* when the scripts began, or one of their loops last turned */
+    double stepped_s;           /* when the first step of this start ended, or 0 */
+    bool is_over;
+    bool is_stopped; /* before the task's first step */
+    bool is_apart;   /* The ranks have been at different places after the same step. */
+    bool trails;     /* All ranks have a counter. */
+    struct wire_message message;
+};
+
 _Noreturn static void die(struct member *member, int signal_number, int exit_status)
 {
-    rank_process_close(member->process, false);
+    rank_processes_close(member->processes, false);
     if (signal_number == 0) {
         marks_tell_exit(member->ow, exit_status);
         _exit(exit_status);
@@ -108,7 +129,7 @@ _Noreturn static void die(struct member *member, int signal_number, int exit_sta
 /* Ends the task without a restart. */
 _Noreturn static void abort_task(struct member *member, int exit_status)
 {
-    rank_process_close(member->process, false);
+    rank_processes_close(member->processes, false);
     marks_ask_launcher(member->ow, NOTICE_ABORT, exit_status);
     _exit(exit_status);
 }
@@ -123,7 +144,7 @@ _Noreturn static void start_again(struct member *member)
 static bool check(struct member *member, int code)
 {
     if (code != ONWARD_OK && code != ONWARD_ERR_LOST) {
-        say("rank %d: %s", member->ow->role.rank, onward_text(member->ow));
+        say("rank %d: %s", member->ranks->process->rank, onward_text(member->ow));
         abort_task(member, onward_exit_code(code));
     }
     member->is_over |= code != ONWARD_OK;
@@ -152,72 +173,156 @@ _Noreturn static void take_difference(struct member *member, const char *text, b
 }
 
 /* Returns if the script's exception is an ordinary failure, and not that of a restore. */
-static void take_error(struct member *member)
+static void take_error(struct member *member, const struct rank *rank)
 {
     struct onward *ow = member->ow;
     enum news_verdict verdict =
-        news_tell_error(ow, member->error, member->stage, member->restored_step);
+        news_tell_error(ow, rank->process->rank, rank->error, rank->stage, member->restored_step);
     if (verdict == NEWS_END)
         retries_give_up(ow->run.path, member->retries);
     else if (verdict == NEWS_RESTART && member->retries.attempt == 0)
         retries_doubt(ow->run.path, member->retries, ow->run.incarnation, member->restored_step,
-                      member->error);
+                      rank->error);
     if (verdict != NEWS_BLAME)
         start_again(member);
 }
 
-/* Returns the newest step that the rank has passed without asking, or 0. */
-static int64_t passed_step(const struct member *member)
+/* Returns true for a message that the caller has to handle. */
+static bool take_message(struct member *member, struct rank *rank)
 {
-    return member->process->counter ? atomic_load(&member->process->counter->passed) : 0;
+    struct onward *ow = member->ow;
+    switch (member->message.head.kind) {
+    case SCRIPT_ALIVE:
+        member->alive_s = clock_now_s();
+        mark_place(ow, rank->has_stepped ? BEAT_STEP : BEAT_FINAL);
+        return false;
+    case SCRIPT_WARNING:
+        news_tell_once(ow, member->message.head.code ? "unsaved" : "warning",
+                       member->message.bytes);
+        return false;
+    case SCRIPT_ARRIVED:
+        rank->has_arrived = true;
+        copies_restart_clock(ow);
+        if (member->message.head.code == 1 && rank->process->rank == 0)
+            news_tell(ow, "remark", "this restore is not checked");
+        return false;
+    case SCRIPT_VERIFIED:
+        rank->is_verified = true;
+        return false;
+    case SCRIPT_FAILS:
+        rank->failed_s = clock_now_s();
+        rank->stage = member->message.head.code;
+        snprintf(rank->error, sizeof rank->error, "%.*s", SCRIPT_TEXT_BYTES, member->message.bytes);
+        return false;
+    case SCRIPT_DIFFERS:
+        take_difference(member, member->message.bytes, member->message.head.code == 0);
+    case SCRIPT_RESTART:
+        news_tell(ow, "restart", member->message.bytes);
+        start_again(member);
+    default:
+        return true;
+    }
+}
+
+/* Returns the newest step that the rank has passed without asking, or 0. */
+static int64_t passed_step(const struct rank *rank)
+{
+    return rank->process->counter ? atomic_load(&rank->process->counter->passed) : 0;
 }
 
 /* The members trail their ranks, and the report of a failure is to name the rank's own step. */
-static void catch_up(struct member *member)
+static void catch_up(struct onward *ow, const struct rank *rank)
 {
-    struct onward *ow = member->ow;
-    if (passed_step(member) <= ow->complete_step)
+    if (passed_step(rank) <= ow->complete_step)
         return;
-    own_state_skip_to(ow, passed_step(member) + 1);
+    own_state_skip_to(ow, passed_step(rank) + 1);
     mark_step(ow, ow->complete_step);
     worker_report(ow);
+}
+
+/* Returns the first rank that a signal has ended, or else the first that has failed, or NULL. */
+static const struct rank *find_culprit(const struct member *member)
+{
+    const struct rank *found = NULL;
+    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
+        const struct rank_process *process = rank->process;
+        if (process->result.exit_status == 0 && process->result.signal == 0)
+            continue;
+        if (!found || (!process->result.signal == !found->process->result.signal
+                           ? process->end_order < found->process->end_order
+                           : process->result.signal != 0))
+            found = rank;
+    }
+    return found;
+}
+
+static void heed_all(struct member *member)
+{
+    for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
+        rank->process->is_heeded = true;
+}
+
+/* Call this once a rank has failed. Reads all that the ranks have left to say. */
+static const struct rank *await_culprit(struct member *member)
+{
+    double begin_s = clock_now_s();
+    heed_all(member);
+    for (int64_t limit_ns = 0;; limit_ns = IDLE_NS) {
+        rank_processes_wait(member->processes, limit_ns, true);
+        for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
+            while (rank_process_receive(member->processes, rank->process, &member->message))
+                take_message(member, rank);
+        const struct rank *culprit = find_culprit(member);
+        catch_up(member->ow, culprit);
+        if (culprit->process->result.signal != 0 ||
+            clock_now_s() >= (culprit->failed_s > 0 ? culprit->failed_s : begin_s) + others_first_s)
+            return culprit;
+    }
+}
+
+static void tell_end(const struct member *member, const struct rank *rank)
+{
+    const struct rank_process *process = rank->process;
+    char ended[32] = "";
+    if (process->result.signal != 0 && member->processes->is_of_step)
+        step_rank_name_end(process->pidfd, process->pid, ended, sizeof ended);
+    else
+        notice_name_end(process->result.exit_status, process->result.signal, ended, sizeof ended);
+    news_tell_end(member->ow, process->rank, ended, process->result.signal == 0 ? rank->error : "");
 }
 
 /* An error before the first step would come again, unless the user expects otherwise. */
 static void look_at_end(struct member *member)
 {
-    const struct runner_result *result = &member->process->result;
-    if (!member->process->has_ended || member->is_stopped ||
-        (result->exit_status == 0 && result->signal == 0))
+    if (member->is_stopped || !find_culprit(member))
         return;
-    catch_up(member);
+    const struct rank *culprit = await_culprit(member);
+    const struct runner_result *result = &culprit->process->result;
     if (result->signal == SIGKILL)
         room_note_kill(&member->room);
-    double wait_s = others_first_s - (member->failed_s > 0 ? clock_now_s() - member->failed_s : 0);
-    if (result->signal == 0 && wait_s > 0)
-        sleep_s(wait_s);
-    char ended[32] = "";
-    if (result->signal != 0 && member->process->is_of_step)
-        step_rank_name_end(&member->process->step, member->process->pid, ended, sizeof ended);
-    else
-        notice_name_end(result->exit_status, result->signal, ended, sizeof ended);
-    news_tell_end(member->ow, ended, result->signal == 0 ? member->error : "");
-    if (result->signal == 0 &&
-        (member->stage == SCRIPT_ON_PURPOSE ||
-         (member->ow->complete_step == 0 && member->process->settings->max_restarts == 0)))
+    tell_end(member, culprit);
+    double end_s = clock_now_s() + further_ends_s;
+    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
+        if (rank != culprit && rank->process->result.signal == result->signal &&
+            rank->process->result.exit_status == result->exit_status && clock_now_s() < end_s)
+            tell_end(member, rank);
+    bool has_no_step =
+        member->restored_step == 0 && !culprit->has_stepped && passed_step(culprit) == 0;
+    if (result->signal == 0 && (culprit->stage == SCRIPT_ON_PURPOSE ||
+                                (has_no_step && member->processes->settings->max_restarts == 0)))
         abort_task(member, result->exit_status);
-    if (result->signal == 0 && member->error[0])
-        take_error(member);
+    if (result->signal == 0 && culprit->error[0])
+        take_error(member, culprit);
     die(member, result->signal, result->exit_status);
 }
 
-/* A script that is gone shows in its runner's result. */
-static void answer(struct member *member, struct wire_head head)
+/* A script that is gone shows in its process's result. */
+static void answer(const struct rank *rank, struct wire_head head)
 {
-    wire_send(member->process->socket, head, NULL, 0, NULL, 0);
+    wire_send(rank->process->socket, head, NULL, 0, NULL, 0);
 }
 
-static void welcome(struct member *member)
+static void welcome(struct member *member, struct rank *rank)
 {
     struct onward *ow = member->ow;
     const char *unchecked = getenv(SCRIPT_UNCHECKED_VARIABLE);
@@ -225,57 +330,55 @@ static void welcome(struct member *member)
     int spill_fd = room_open_spill(&member->room, &has_disk);
     check(member, spill_fd < 0 ? ow->error.code : ONWARD_OK);
     json_t *facts = json_pack(
-        "{s:b, s:i, s:i, s:I, s:b, s:b, s:s?, s:I}", "has_disk", has_disk, "rank", ow->role.rank,
-        "ranks", ow->role.size, "start", (json_int_t)ow->run.incarnation, "is_careful",
-        member->retries.attempt > 0, "is_unchecked", unchecked && !strcmp(unchecked, "1"), "drill",
+        "{s:b, s:i, s:i, s:I, s:b, s:b, s:s?, s:I}", "has_disk", has_disk, "rank",
+        rank->process->rank, "ranks", (int)served_total(&ow->served, (uint32_t)ow->role.size),
+        "start", (json_int_t)ow->run.incarnation, "is_careful", member->retries.attempt > 0,
+        "is_unchecked", unchecked && !strcmp(unchecked, "1"), "drill",
         getenv(SCRIPT_DRILL_VARIABLE), "rewound", (json_int_t)rundir_read_rewind_at(ow->run.path));
     char *text = json_dumps(facts, JSON_COMPACT);
     json_decref(facts);
     if (!text)
         check(member, error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to start the script"));
-    const struct own_file *part = own_state_restored_file(ow);
-    const int fds[] = {spill_fd, part->fd, member->snapshot.roles_fd, member->snapshot.fetched_fd};
+    const struct own_file *part = own_state_restored_file(ow, rank->part);
+    const int fds[] = {spill_fd, part->fd, member->snapshot.ranks[rank->part].roles_fd,
+                       member->snapshot.fetched_fd};
     struct wire_head head = {.kind = SCRIPT_WELCOME,
                              .code = SCRIPT_VERSION,
                              .a = member->restored_step,
                              .b = (int64_t)part->offset};
-    wire_send(member->process->socket, head, text, text ? strlen(text) : 0, fds,
-              part->base ? 4 : 1);
+    wire_send(rank->process->socket, head, text, text ? strlen(text) : 0, fds, part->base ? 4 : 1);
     close(spill_fd);
     free(text);
-    member->is_welcomed = true;
-    if (member->process->is_of_step)
-        step_rank_watch(&member->process->step, member->process->pid);
-    /* `onward stacks` and the search for stopped processes look at this process. */
-    atomic_store(&ow->marks.now.program, member->process->pid);
+    rank->is_welcomed = true;
 }
 
 /* A new copy would displace the one that a second attempt needs, so it waits until the restore is
  * verified. A large copy is left to a checkpoint that follows soon, because that one could find no
  * file otherwise. */
-static bool may_copy(const struct member *member)
+static bool may_copy(const struct member *member, const struct rank *rank)
 {
     struct copies_outlook outlook = copies_outlook(member->ow);
     int64_t steps_left = worker_checkpoint_step(member->ow) - member->ow->complete_step;
     bool gives_way = member->room.is_large && steps_left > 0 && steps_left <= outlook.interval / 2;
-    return member->is_verified && !member->ow->state->copies.is_off &&
+    return rank->is_verified && !member->ow->state->copies.is_off &&
            (outlook.is_each_step || (member->has_room && !gives_way));
 }
 
 /* The rank has to ask at the next step that may be saved. While a copy is written, the step of the
  * next one is known only if the interval is fixed. A rehearsed fault needs each step. */
-static void set_limit(const struct member *member)
+static void set_limit(const struct member *member, const struct rank *rank)
 {
     const struct onward *ow = member->ow;
-    if (!member->process->counter || !member->has_stepped || ow->faults)
+    bool lags = rank->awaited == AWAITS_STEP && ow->complete_step >= member->step;
+    if (!rank->process->counter || !rank->has_stepped || lags || ow->faults)
         return;
     int64_t fixed = copies_outlook(ow).is_each_step ? 1 : ow->options.local_steps;
     int64_t ordered = worker_checkpoint_step(ow), limit = ow->state->copies.next_step;
-    if (member->file && limit <= ow->complete_step)
+    if (rank->file && limit <= ow->complete_step)
         limit = fixed > 0 ? (ow->complete_step / fixed + 1) * fixed : INT64_MAX;
-    if (!may_copy(member))
+    if (!may_copy(member, rank))
         limit = INT64_MAX;
-    atomic_store(&member->process->counter->limit,
+    atomic_store(&rank->process->counter->limit,
                  ordered > ow->complete_step && ordered < limit ? ordered : limit);
 }
 
@@ -283,20 +386,51 @@ static void set_limit(const struct member *member)
 static bool poll_task(struct member *member)
 {
     worker_poll(member->ow);
-    set_limit(member);
+    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
+        set_limit(member, rank);
     if (member->ow->end.is_known || transport_loss_seen(member->ow->transport))
         member->is_over = true;
     return !member->is_over;
 }
 
+/* Returns the newest step that the rank is known to have ended. A script asks after each one. */
+static int64_t reached_step(const struct member *member, const struct rank *rank)
+{
+    return !rank->has_asked         ? passed_step(rank)
+           : rank->process->counter ? rank->question.a
+                                    : member->step;
+}
+
+static bool may_serve(const struct member *member, const struct rank *rank)
+{
+    return rank->awaited == AWAITS_STEP && reached_step(member, rank) >= member->step;
+}
+
+/* Returns the first rank that the member has to wait for, or NULL. */
+static const struct rank *find_awaited(const struct member *member)
+{
+    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
+        if (rank->awaited != AWAITS_NOTHING && !may_serve(member, rank))
+            return rank;
+    return NULL;
+}
+
+static void watch_ranks(struct member *member)
+{
+    const struct rank_processes *all = member->processes;
+    const struct rank *awaited = find_awaited(member);
+    rank_watch_look(&member->watch, member->ow, all, awaited ? awaited->process : NULL);
+    room_watch(&member->room, all->list[clock_ns() / ROOM_LOOK_NS % all->count].pid);
+}
+
 static bool pause_in_meeting(void *context, uint32_t turn)
 {
     struct member *member = context;
-    rank_process_wait(
-        member->process,
+    rank_processes_wait(
+        member->processes,
         (int64_t)FIRST_PAUSE_NS << (turn / 4 < MOST_DOUBLINGS ? turn / 4 : MOST_DOUBLINGS), false);
     look_at_end(member);
-    room_watch(&member->room, member->process->pid);
+    watch_ranks(member);
     return poll_task(member);
 }
 
@@ -314,11 +448,11 @@ static void begin_first_step(struct member *member)
     struct onward *ow = member->ow;
     if (ow->in_step || !advance(member, OWN_STATE_WANTED))
         return;
-    if (member->restored_bytes > 0)
-        own_state_end(ow); /* The part still has what was restored. */
+    if (member->has_restored)
+        own_state_end(ow); /* The parts still have what was restored. */
     else
         own_state_pass(ow);
-    member->restored_bytes = 0;
+    member->has_restored = false;
     advance(member, ONWARD_STEP);
 }
 
@@ -341,110 +475,109 @@ static void rest(struct member *member, bool wants_checkpoint)
     }
 }
 
-/* Returns true for a message that the caller has to handle. */
-static bool take_message(struct member *member)
+static void take_question(struct member *member, struct rank *rank)
 {
-    struct onward *ow = member->ow;
-    switch (member->message.head.kind) {
-    case SCRIPT_ALIVE:
-        member->alive_s = clock_now_s();
-        mark_place(ow, member->has_stepped ? BEAT_STEP : BEAT_FINAL);
-        return false;
-    case SCRIPT_WARNING:
-        news_tell(ow, member->message.head.code ? "unsaved" : "warning", member->message.bytes);
-        return false;
-    case SCRIPT_ARRIVED:
-        member->has_arrived = true;
-        copies_restart_clock(ow);
-        if (member->message.head.code == 1 && ow->role.rank == 0)
-            news_tell(ow, "remark", "this restore is not checked");
-        return false;
-    case SCRIPT_VERIFIED:
-        member->is_verified = true;
-        return false;
-    case SCRIPT_FAILS:
-        member->failed_s = clock_now_s();
-        member->stage = member->message.head.code;
-        snprintf(member->error, sizeof member->error, "%.*s", SCRIPT_TEXT_BYTES,
-                 member->message.bytes);
-        return false;
-    case SCRIPT_DIFFERS:
-        take_difference(member, member->message.bytes, member->message.head.code == 0);
-    case SCRIPT_RESTART:
-        news_tell(ow, "restart", member->message.bytes);
-        start_again(member);
-    default:
-        return true;
-    }
+    double loss;
+    rank->has_asked = true;
+    rank->question = member->message.head;
+    if (rank->part == 0 && member->message.size == sizeof loss)
+        onward_metric(member->ow, "loss",
+                      *(double *)memcpy(&loss, member->message.bytes, sizeof loss));
 }
 
-/* Returns false if the script or the task has ended in place of that message, or if the rank has
- * passed a further step without asking. */
-static bool await_message(struct member *member, enum script_message kind)
+static void raise_to(int64_t *value, int64_t least)
 {
-    struct rank_process *process = member->process;
-    for (bool has_ended = false; !has_ended && poll_task(member);) {
-        has_ended = process->has_ended;
-        /* A long evaluation may follow a saved step, and must not delay the commit. */
-        worker_checkpoint_report(member->ow);
-        room_watch(&member->room, process->pid);
-        if (!member->has_stepped)
-            rest(member, false);
-        /* --hang is chosen for steps. A setup may be silent for longer, as in its imports. */
-        if (!member->has_stepped && clock_now_s() < member->alive_s + options_start_limit_s())
-            mark_place(member->ow, BEAT_FINAL);
-        if (member->is_stopped) {
-            rank_process_close(process, true);
-            break;
+    *value = least > *value ? least : *value;
+}
+
+static void take_snapshot(struct member *member, struct rank *rank)
+{
+    const struct wire_message *saved = &member->message;
+    rank->awaited = AWAITS_NOTHING;
+    if (saved->head.code == SCRIPT_FOUND_NO_ROOM)
+        room_note_full(&member->room, rank->file);
+    if (saved->head.code == SCRIPT_FOUND_NO_ROOM || saved->head.code == SCRIPT_SAVED_NOTHING)
+        return;
+    if (saved->size == sizeof rank->file->pinned_bytes)
+        memcpy(&rank->file->pinned_bytes, saved->bytes, saved->size);
+    rank->has_saved = true;
+    member->values[MEET_LACKS_BYTES] |= saved->head.code == SCRIPT_SAVED_TABLE;
+    member->values[MEET_IS_SHARD] |= rank->file->tier == STORAGE_NOWHERE;
+    raise_to(&member->values[MEET_FILLING_NS], saved->head.b);
+}
+
+/* Reads up to the awaited message. Those behind it belong to a later step. */
+static void hear_rank(struct member *member, struct rank *rank)
+{
+    int32_t kind = rank->awaited == AWAITS_STEP ? SCRIPT_STEP : SCRIPT_SAVED;
+    if (rank->process->socket >= 0 && !rank->is_welcomed)
+        welcome(member, rank);
+    while (rank_process_receive(member->processes, rank->process, &member->message))
+        if (take_message(member, rank) && member->message.head.kind == kind) {
+            (kind == SCRIPT_STEP ? take_question : take_snapshot)(member, rank);
+            return;
         }
-        rank_process_wait(process, has_ended ? 0 : IDLE_NS, true);
-        if (process->socket >= 0 && !member->is_welcomed)
-            welcome(member);
-        while (rank_process_receive(process, &member->message))
-            if (take_message(member) && member->message.head.kind == (int32_t)kind)
-                return true;
-        if (kind == SCRIPT_STEP && passed_step(member) > member->ow->complete_step)
-            break;
-    }
-    if (!member->is_over)
-        look_at_end(member);
-    return false;
+    if (rank->process->has_ended && !may_serve(member, rank))
+        rank->awaited = AWAITS_NOTHING;
 }
 
-/* Leaves the next step to serve in the message, or returns false if none follows. For ranks with
- * counters that is the newest step that all of them have ended. */
-static bool await_step(struct member *member)
+/* Waits a moment for the ranks' messages. Returns false if the task has ended, or stops at once. */
+static bool hear_ranks(struct member *member)
 {
-    struct onward *ow = member->ow;
-    bool is_asked = member->asked_step == 0 && await_message(member, SCRIPT_STEP);
-    if (!member->process->counter)
-        return is_asked;
-    member->asked_step = is_asked ? member->message.head.a : member->asked_step;
-    int64_t reached = member->asked_step > 0 ? member->asked_step : passed_step(member);
-    int64_t negated = member->trails ? -reached : 0;
-    if (!poll_task(member) || (member->trails && !team_max(&member->team, &negated, 1)))
-        member->is_over = true;
-    int64_t step = -negated > ow->complete_step ? -negated : ow->complete_step + 1;
-    if (member->is_over || reached < step)
+    bool waits = false, is_in_setup = false;
+    if (!poll_task(member))
         return false;
-    own_state_skip_to(ow, step);
-    member->message.head = (struct wire_head){.code = member->asked_step == step, .a = step};
-    member->message.size = 0;
-    member->asked_step = member->asked_step == step ? 0 : member->asked_step;
+    /* A long evaluation may follow a saved step, and must not delay the commit. */
+    worker_checkpoint_report(member->ow);
+    watch_ranks(member);
+    if (member->stepped_s == 0)
+        rest(member, false);
+    if (member->is_stopped) {
+        rank_processes_close(member->processes, true);
+        return false;
+    }
+    for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
+        rank->process->is_heeded = rank->awaited != AWAITS_NOTHING && !rank->has_asked;
+        waits |= rank->process->is_heeded && !rank->process->has_ended;
+        is_in_setup |= !rank->has_stepped && !rank->process->has_ended;
+    }
+    /* --hang is chosen for steps. A setup may be silent for longer, as in its imports. */
+    if (is_in_setup && clock_now_s() < member->alive_s + options_start_limit_s())
+        mark_place(member->ow, BEAT_FINAL);
+    rank_processes_wait(member->processes, waits ? IDLE_NS : 0, true);
+    for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
+        hear_rank(member, rank);
+    look_at_end(member);
     return true;
 }
 
+/* For ranks with counters, the step to serve is the newest one that all of them have ended. */
+static void skip_to_slowest(struct member *member)
+{
+    int64_t negated = INT64_MIN;
+    while (hear_ranks(member) && find_awaited(member))
+        continue;
+    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
+        raise_to(&negated, -reached_step(member, rank));
+    member->is_over = !poll_task(member) || !team_max(&member->team, &negated, 1);
+    if (member->is_over)
+        return;
+    raise_to(&member->step, -negated);
+    own_state_skip_to(member->ow, member->step);
+}
+
 /* Returns the file for the snapshot that is due, or NULL. */
-static struct snapshot_file *take_file(struct member *member, struct script_target *target)
+static struct snapshot_file *take_file(struct member *member, const struct rank *rank,
+                                       struct script_target *target)
 {
     struct onward *ow = member->ow;
-    if (!(copies_are_due(ow) && may_copy(member)) && !worker_checkpoint_is_due(ow))
+    if (!(copies_are_due(ow) && may_copy(member, rank)) && !worker_checkpoint_is_due(ow))
         return NULL;
-    return room_take(&member->room,
+    return room_take(&member->room, rank->part,
                      !worker_checkpoint_is_due(ow) ? ROOM_FOR_COPY
                      : worker_checkpoint_stops(ow) ? ROOM_AT_ANY_COST
                                                    : ROOM_FOR_CHECKPOINT,
-                     member->is_verified, target);
+                     rank->is_verified, target);
 }
 
 /* A copy that takes longer than a step must not hold up the script. The script can run ahead of its
@@ -459,59 +592,73 @@ static bool may_run_ahead(const struct member *member)
            ow->complete_step - ow->state->copies.begin_step >= SOON_STEPS;
 }
 
-static void await_snapshot(struct member *member, int64_t values[MEET_COUNT])
+/* The first rank that has ended the step completes it for the member. */
+static bool complete_step(struct member *member)
 {
-    const struct wire_message *saved = &member->message;
-    if (!await_message(member, SCRIPT_SAVED) || saved->head.code == SCRIPT_SAVED_NOTHING)
-        return;
-    if (saved->head.code == SCRIPT_FOUND_NO_ROOM) {
-        room_note_full(&member->room, member->file);
-        return;
-    }
-    if (saved->size == sizeof member->file->pinned_bytes)
-        memcpy(&member->file->pinned_bytes, saved->bytes, saved->size);
-    values[MEET_LACKS_SNAPSHOT] = 0;
-    values[MEET_LACKS_BYTES] = saved->head.code == SCRIPT_SAVED_TABLE;
-    values[MEET_IS_SHARD] = member->file->tier == STORAGE_NOWHERE;
-    values[MEET_FILLING_NS] = saved->head.b;
+    if (member->values[MEET_RUNS])
+        return !member->is_over;
+    member->values[MEET_RUNS] = true;
+    member->stepped_s = member->stepped_s > 0 ? member->stepped_s : clock_now_s();
+    begin_first_step(member);
+    return advance(member, OWN_STATE_WANTED);
 }
 
-/* Answers a script that has ended a step, and takes its snapshot if one is due. Returns whether the
- * script waits for SCRIPT_GO. */
-static bool serve_step(struct member *member, int64_t values[MEET_COUNT])
+/* Answers a rank that has ended the step, and asks for its snapshot if one is due. */
+static void serve_rank(struct member *member, struct rank *rank)
 {
     struct onward *ow = member->ow;
-    const struct wire_head step = member->message.head;
-    double loss;
-    if (member->message.size == sizeof loss)
-        onward_metric(ow, "loss", *(double *)memcpy(&loss, member->message.bytes, sizeof loss));
-    if (!member->has_stepped && !member->has_arrived)
+    bool asks = rank->has_asked && reached_step(member, rank) == member->step;
+    const struct wire_head step = asks ? rank->question : (struct wire_head){0};
+    if (!rank->has_stepped && !rank->has_arrived)
         copies_restart_clock(ow);
-    member->stepped_s = member->has_stepped ? member->stepped_s : clock_now_s();
-    member->has_stepped = true;
-    begin_first_step(member);
-    if (!advance(member, OWN_STATE_WANTED))
-        return false;
+    rank->has_stepped = true;
+    rank->has_asked &= !asks;
+    if (!complete_step(member))
+        return;
     struct script_target target;
-    member->file = step.code == 1 && !member->is_apart ? take_file(member, &target) : NULL;
-    bool holds = member->file && worker_checkpoint_is_due(ow) && worker_checkpoint_stops(ow);
+    rank->file = step.code == 1 && !member->is_apart ? take_file(member, rank, &target) : NULL;
+    rank->awaited = rank->file ? AWAITS_SNAPSHOT : AWAITS_NOTHING;
+    rank->holds = rank->file && worker_checkpoint_is_due(ow) && worker_checkpoint_stops(ow);
     int64_t ordered = worker_checkpoint_step(ow);
     bool is_ordered_soon = ordered >= 0 && ordered <= ow->complete_step + SOON_STEPS;
-    values[MEET_PLACE] = step.b;
-    values[MEET_NEGATED_PLACE] = -step.b;
-    set_limit(member);
-    if (!member->file && (step.code == 1 || !member->process->counter))
-        answer(member, (struct wire_head){.kind = SCRIPT_GO,
-                                          .a = step.a,
-                                          .b = copies_are_due(ow) || is_ordered_soon});
-    if (!member->file)
-        return false;
-    const int fds[] = {member->file->fd, member->snapshot.roles_fd};
-    struct wire_head head = {
-        .kind = SCRIPT_SAVE, .code = !holds && may_run_ahead(member), .a = step.a, .b = holds};
-    wire_send(member->process->socket, head, &target, sizeof target, fds, 2);
-    await_snapshot(member, values);
-    return holds;
+    raise_to(&member->values[MEET_PLACE], step.b);
+    raise_to(&member->values[MEET_NEGATED_PLACE], -step.b);
+    mark_place(ow, BEAT_STEP);
+    set_limit(member, rank);
+    if (!rank->file && asks)
+        answer(rank, (struct wire_head){.kind = SCRIPT_GO,
+                                        .a = step.a,
+                                        .b = copies_are_due(ow) || is_ordered_soon});
+    if (!rank->file)
+        return;
+    const int fds[] = {rank->file->fd, member->snapshot.ranks[rank->part].roles_fd};
+    struct wire_head head = {.kind = SCRIPT_SAVE,
+                             .code = !rank->holds && may_run_ahead(member),
+                             .a = step.a,
+                             .b = rank->holds};
+    wire_send(rank->process->socket, head, &target, sizeof target, fds, 2);
+}
+
+/* Returns once each rank has ended the next step with its snapshot, or has exited. */
+static void serve_step(struct member *member)
+{
+    bool awaits_more = true;
+    member->step = member->ow->complete_step + 1;
+    memset(member->values, 0, sizeof member->values);
+    member->values[MEET_PLACE] = member->values[MEET_NEGATED_PLACE] = INT64_MIN;
+    for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
+        rank->awaited = AWAITS_STEP;
+    if (member->trails)
+        skip_to_slowest(member);
+    for (bool has_heard = member->trails; awaits_more && (has_heard || hear_ranks(member));
+         has_heard = false) {
+        awaits_more = false;
+        for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
+            if (may_serve(member, rank))
+                serve_rank(member, rank);
+            awaits_more |= rank->awaited != AWAITS_NOTHING;
+        }
+    }
 }
 
 /* A copy of ranks at different places would restore messages that no rank is going to receive. */
@@ -532,16 +679,19 @@ static void compare_places(struct member *member, const int64_t values[MEET_COUN
 /* Waits a little for witness steps that are under way, unless not even one can end in that time. */
 static void await_witnesses(struct member *member, double begin_s)
 {
-    struct rank_process *process = member->process;
     int64_t steps = member->ow->complete_step - member->restored_step - 1;
     double end_s = clock_now_s() + witness_s;
     if (steps > 0 && (begin_s - member->stepped_s) / (double)steps > end_s - begin_s)
         return;
-    while (!process->has_ended && clock_now_s() < end_s) {
-        rank_process_wait(process, IDLE_NS, true);
-        while (rank_process_receive(process, &member->message))
-            if (member->message.head.kind == SCRIPT_WITNESSED)
-                return;
+    heed_all(member);
+    for (bool awaits_more = true; awaits_more && clock_now_s() < end_s;) {
+        awaits_more = false;
+        rank_processes_wait(member->processes, IDLE_NS, true);
+        for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
+            while (rank_process_receive(member->processes, rank->process, &member->message))
+                rank->process->is_heeded = member->message.head.kind != SCRIPT_WITNESSED;
+            awaits_more |= rank->process->is_heeded && !rank->process->has_ended;
+        }
     }
 }
 
@@ -552,7 +702,8 @@ static void stop_with_witnesses(struct member *member)
     struct onward *ow = member->ow;
     double begin_s = clock_now_s();
     int64_t nothing = 0;
-    answer(member, (struct wire_head){.kind = SCRIPT_WITNESS, .a = ow->complete_step});
+    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
+        answer(rank, (struct wire_head){.kind = SCRIPT_WITNESS, .a = ow->complete_step});
     if (!advance(member, ONWARD_STEP)) {
         if (ow->end.is_known)
             await_witnesses(member, begin_s);
@@ -578,39 +729,53 @@ static void note_verified(struct member *member, const int64_t values[MEET_COUNT
     member->retries.attempt = 0;
 }
 
+static int map_snapshots(struct member *member)
+{
+    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
+        struct snapshot_rank *own = &member->snapshot.ranks[rank->part];
+        uint64_t offset = member->room.ranks[rank->part].files.offset, file_bytes = 0;
+        int code = snapshot_file_map(rank->file, &file_bytes, &member->ow->error);
+        if (code != ONWARD_OK)
+            return code;
+        own->part = (struct script_part *)(rank->file->bytes + offset);
+        own->room_bytes = file_bytes > offset ? file_bytes - offset : 0;
+    }
+    return ONWARD_OK;
+}
+
 /* Returns whether the snapshots of all ranks make a whole state, which the runtime then has. */
 static bool lend_snapshot(struct member *member, const int64_t values[MEET_COUNT])
 {
     struct onward *ow = member->ow;
-    struct snapshot_file *file = member->file;
-    uint64_t offset = member->room.files.offset, file_bytes = 0;
     int64_t filled_ns = clock_ns();
     bool is_whole = !values[MEET_LACKS_BYTES];
-    if (!check(member, snapshot_file_map(file, &file_bytes, &ow->error)))
+    if (!check(member, map_snapshots(member)) ||
+        !check(member, snapshot_reduce(&member->snapshot, ow, &member->team, &is_whole)))
         return false;
-    struct script_part *part = (struct script_part *)(file->bytes + offset);
-    if (!check(member, snapshot_reduce(&member->snapshot, ow, &member->team, part,
-                                       file_bytes > offset ? file_bytes - offset : 0, &is_whole)))
-        return false;
-    int64_t wants_plan = room_wants_plan(&member->room, member->snapshot.next_bytes);
-    member->is_over |=
-        !team_max(&member->team, &wants_plan, 1) ||
-        (wants_plan && !room_plan(&member->room, &member->team, member->snapshot.next_bytes));
+    int64_t wants_plan = room_wants_plan(&member->room, &member->snapshot);
+    member->is_over |= !team_max(&member->team, &wants_plan, 1) ||
+                       (wants_plan && !room_plan(&member->room, &member->team, &member->snapshot));
     if (!is_whole || member->is_over)
         return false;
     /* The snapshot of a large checkpoint is a copy for nothing. */
     if (member->room.is_large && values[MEET_GOES_ON] && !values[MEET_IS_UNVERIFIED] &&
         !values[MEET_IS_SHARD])
         copies_advance(ow);
-    own_state_lend(ow,
-                   &(struct own_loan){.bytes = part,
-                                      .size = part->size,
-                                      .file = {file->fd, file->path, offset, file->pinned_bytes},
-                                      .filling_ns = values[MEET_FILLING_NS],
-                                      .filled_ns = filled_ns,
-                                      .is_shard = file->tier == STORAGE_NOWHERE,
-                                      .gets_no_copy = values[MEET_IS_SHARD],
-                                      .is_large = member->room.is_large});
+    for (uint32_t i = 0; i < member->snapshot.count; i++) {
+        const struct snapshot_file *file = member->ranks[i].file;
+        struct script_part *part = member->snapshot.ranks[i].part;
+        uint64_t offset = member->room.ranks[i].files.offset;
+        own_state_lend(
+            ow, i,
+            &(struct own_loan){.bytes = part,
+                               .size = part->size,
+                               .file = {file->fd, file->path, offset, file->pinned_bytes},
+                               .filling_ns = values[MEET_FILLING_NS],
+                               .filled_ns = filled_ns,
+                               .is_shard = file->tier == STORAGE_NOWHERE,
+                               .gets_no_copy = values[MEET_IS_SHARD],
+                               .is_large = member->room.is_large});
+    }
     return true;
 }
 
@@ -621,34 +786,57 @@ static void keep_room(struct member *member, const int64_t values[MEET_COUNT])
     if (worker_shared_flight(member->ow).bytes == 0)
         own_state_drop_restored(member->ow);
     if (values[MEET_WANTS_PLAN])
-        member->is_over |= !room_plan(&member->room, &member->team, member->snapshot.next_bytes);
+        member->is_over |= !room_plan(&member->room, &member->team, &member->snapshot);
     member->has_room =
         !values[MEET_LACKS_ROOM] &&
         !(member->room.is_large && (values[MEET_WANTS_PLAN] || !values[MEET_LACKS_SNAPSHOT]));
+}
+
+static bool meet(struct member *member)
+{
+    int64_t *values = member->values;
+    values[MEET_IS_STOPPED] = member->is_stopped;
+    values[MEET_WANTS_PLAN] = room_wants_plan(&member->room, &member->snapshot);
+    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
+        values[MEET_LACKS_ROOM] |=
+            rank->is_verified ? !room_prepare(&member->room, rank->part) : member->room.is_large;
+        values[MEET_LACKS_SNAPSHOT] |= !rank->has_saved;
+        values[MEET_GOES_ON] |= !rank->holds;
+        values[MEET_LACKS_COUNTER] |= !rank->process->counter;
+        values[MEET_IS_UNVERIFIED] |= !rank->is_verified;
+    }
+    return team_max(&member->team, values, MEET_COUNT);
+}
+
+static void release_ranks(struct member *member)
+{
+    for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
+        if (rank->holds && !member->is_over)
+            answer(rank, (struct wire_head){.kind = SCRIPT_GO, .a = member->ow->complete_step});
+        if (rank->file)
+            rank->file->is_handed_out = false;
+        rank->file = NULL;
+        rank->has_saved = rank->holds = false;
+    }
 }
 
 /* Returns false if no step follows. */
 static bool follow_step(struct member *member)
 {
     struct onward *ow = member->ow;
-    bool runs = await_step(member);
-    int64_t values[MEET_COUNT] = {runs, member->is_stopped, true, INT64_MIN, INT64_MIN, 0, 0};
-    bool holds = runs && serve_step(member, values);
-    values[MEET_WANTS_PLAN] = room_wants_plan(&member->room, member->snapshot.next_bytes);
-    values[MEET_LACKS_ROOM] =
-        member->is_verified ? !room_prepare(&member->room) : member->room.is_large;
-    values[MEET_GOES_ON] = !holds;
-    values[MEET_LACKS_COUNTER] = !member->process->counter;
-    values[MEET_IS_UNVERIFIED] = !member->is_verified;
-    if (member->is_over || !team_max(&member->team, values, MEET_COUNT))
+    const int64_t *values = member->values;
+    serve_step(member);
+    bool runs = values[MEET_RUNS];
+    if (member->is_over || !meet(member))
         return check(member, ONWARD_ERR_LOST);
     if (values[MEET_IS_STOPPED]) { /* Only now, since mpirun kills all when one member exits. */
         onward_give_up(ow, ONWARD_ERR_STOPPED, "stopped before the script's first step");
         return check(member, ONWARD_ERR_LOST);
     }
     member->trails = !values[MEET_LACKS_COUNTER];
-    if (member->file && member->process->counter && !holds)
-        answer(member, (struct wire_head){.kind = SCRIPT_GO, .a = ow->complete_step});
+    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
+        if (rank->file && rank->process->counter && !rank->holds)
+            answer(rank, (struct wire_head){.kind = SCRIPT_GO, .a = ow->complete_step});
     if (!runs)
         begin_first_step(member);
     if (!values[MEET_RUNS] || (!runs && !advance(member, OWN_STATE_WANTED)))
@@ -666,11 +854,9 @@ static bool follow_step(struct member *member)
         own_state_pass(ow);
     if (has_state && !values[MEET_GOES_ON] && !member->is_over)
         stop_with_witnesses(member);
-    else if (advance(member, ONWARD_STEP) && holds)
-        answer(member, (struct wire_head){.kind = SCRIPT_GO, .a = ow->complete_step});
-    if (member->file)
-        member->file->is_handed_out = false;
-    member->file = NULL;
+    else
+        advance(member, ONWARD_STEP);
+    release_ranks(member);
     return !member->is_over;
 }
 
@@ -716,58 +902,87 @@ static void await_replacement(struct member *member)
  * newest copy, and a stop keeps that copy. */
 static void await_step_end(struct member *member)
 {
-    struct rank_process *process = member->process;
-    while (process->is_of_step && !process->step.has_step_ended && !member->is_over &&
-           poll_task(member)) {
+    struct rank_processes *all = member->processes;
+    while (all->is_of_step && !all->step.has_step_ended && !member->is_over && poll_task(member)) {
         mark_place(member->ow, BEAT_FINAL);
         worker_checkpoint_report(member->ow);
-        rank_process_wait(process, IDLE_NS, false);
+        rank_processes_wait(all, IDLE_NS, false);
     }
+}
+
+static int publish_files(void *context, uint32_t part, struct error *error)
+{
+    const struct member *member = context;
+    const struct snapshot_rank *rank = &member->snapshot.ranks[part];
+    return step_rank_publish_files(&member->processes->step, member->ow->run.path, rank->number,
+                                   rank->part, error);
+}
+
+static bool admit_ranks(struct member *member)
+{
+    struct onward *ow = member->ow;
+    int64_t nothing = 0;
+    if (!check(member,
+               background_for_each(member->snapshot.count, publish_files, member, &ow->error)) ||
+        !team_max(&member->team, &nothing, 1))
+        return check(member, ONWARD_ERR_LOST);
+    if (ow->role.rank == 0)
+        step_rank_announce();
+    return true;
 }
 
 static bool start(struct member *member, struct gang_order *order)
 {
     struct onward *ow = member->ow;
-    const struct gang_settings *settings = member->process->settings;
-    const void *part = own_state_restored(ow, &member->restored_bytes);
+    struct snapshot *snapshot = &member->snapshot;
+    const struct gang_settings *settings = member->processes->settings;
     int64_t port = ow->role.rank > 0 ? 0 : settings->port ? settings->port : gang_free_port();
-    member->restored_bytes = part ? member->restored_bytes : 0;
-    if (!check(member, snapshot_open(&member->snapshot, &ow->error)) ||
+    member->has_restored = epoch_action(ow)->source != SOURCE_FRESH;
+    if (!check(member, snapshot_open(snapshot, ow)) ||
         !check(member, room_open(&member->room, ow, &ow->error)) ||
         !team_max(&member->team, &port, 1))
         return false;
     order->port = (uint32_t)port;
-    return check(member, rank_process_begin(member->process, ow->run.path, order, &ow->error)) &&
-           (!part || check(member, snapshot_restore(&member->snapshot, ow, &member->team, part,
-                                                    member->restored_bytes))) &&
-           (!member->process->is_of_step ||
-            check(member, step_rank_publish_files(&member->process->step, ow->run.path,
-                                                  ow->role.rank, part, &ow->error)));
+    for (uint32_t i = 0; member->has_restored && i < snapshot->count; i++) {
+        const struct own_file *file = own_state_restored_file(ow, i);
+        snapshot->ranks[i].part = (struct script_part *)(file->base + file->offset);
+        snapshot->ranks[i].room_bytes = file->size;
+    }
+    return check(member,
+                 rank_processes_begin(member->processes, ow->run.path, order, &ow->error)) &&
+           (!member->has_restored ||
+            check(member, snapshot_restore(snapshot, ow, &member->team))) &&
+           (!member->processes->is_of_step || admit_ranks(member));
 }
 
-void member_work(struct onward *ow, struct rank_process *process, struct retries retries)
+void member_work(struct onward *ow, struct rank_processes *processes, struct retries retries)
 {
     static struct member member;
     struct gang_order order;
     struct onward_role role;
     member = (struct member){.ow = ow,
-                             .process = process,
+                             .processes = processes,
+                             .ranks_end = member.ranks,
                              .retries = retries,
                              .team = {ow->role.comm, pause_in_meeting, &member},
                              .has_room = true,
                              .alive_s = clock_now_s(),
-                             .is_verified = ow->complete_step == 0,
                              .restored_step = ow->complete_step};
+    for (uint32_t i = 0; i < own_state_shard_count(ow); i++)
+        *member.ranks_end++ = (struct rank){
+            .part = i,
+            .process = rank_processes_add(processes, (int32_t)own_state_shard(ow, i).index),
+            .is_verified = ow->complete_step == 0};
     mark_place(ow, BEAT_FINAL); /* Only --hang limits the setup, after --start-limit. */
-    bool has_whole_nodes = placement_find(ow, process->settings, &order);
-    if (process->is_of_step ? process->step.number == 0 : !has_whole_nodes)
+    bool has_whole_nodes = placement_find(ow, processes->settings, &order);
+    if (processes->is_of_step ? processes->step.number == 0 : !has_whole_nodes)
         await_replacement(&member);
     else if (start(&member, &order))
         while (follow_step(&member))
             ;
     await_step_end(&member);
-    rank_process_close(process, false);
-    snapshot_files_close(&member.room.files);
+    rank_processes_close(processes, false);
+    room_close(&member.room);
     atomic_store(&ow->marks.now.program, 0);
     if (!member.is_over)
         onward_finish(ow);

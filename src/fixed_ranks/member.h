@@ -1,4 +1,4 @@
-/* member.h - one worker of `onward torchrun`: follows its script from step to step. */
+/* member.h - one worker of a task with fixed ranks: follows its ranks from step to step. */
 #ifndef FIXED_RANKS_MEMBER_H
 #define FIXED_RANKS_MEMBER_H
 
@@ -7,7 +7,7 @@
 #include "runtime/member/handle.h"
 
 /* Call this once the worker has its role. Returns when the task has ended, and the script is gone.
- * If the script fails, this process ends in the same way. */
-void member_work(struct onward *ow, struct rank_process *process, struct retries retries);
+ * If a rank fails, this process ends in the same way. */
+void member_work(struct onward *ow, struct rank_processes *processes, struct retries retries);
 
 #endif

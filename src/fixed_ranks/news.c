@@ -43,8 +43,33 @@ void news_tell(struct onward *ow, const char *what, const char *text)
     json_decref(call_launcher(ow, json_pack("{s:s}", "what", what), text, answer_limit_s));
 }
 
+void news_tell_once(struct onward *ow, const char *what, const char *text)
+{
+    enum { MOST_TEXTS = 256 };
+    static json_t *told;
+    if (json_object_get(told, text))
+        return;
+    told = told ? told : json_object();
+    if (json_object_size(told) < MOST_TEXTS)
+        json_object_set_new_nocheck(told, text, json_true());
+    news_tell(ow, what, text);
+}
+
+void news_tell_processes(struct onward *ow, const struct rank_processes *all)
+{
+    json_t *list = json_array();
+    for (const struct rank_process *each = all->list; each < all->list + all->count; each++)
+        if (each->pid > 0)
+            json_array_append_new(
+                list, json_pack("{s:i, s:i}", "rank", each->rank, "pid", (int)each->pid));
+    json_decref(call_launcher(ow,
+                              json_pack("{s:s, s:i, s:o}", "kind", "processes", "member",
+                                        (int)ow->member, "processes", list),
+                              "", 0));
+}
+
 /* The answer only shows that the news has arrived before this member's own end. */
-void news_tell_end(struct onward *ow, const char *ended, const char *error)
+void news_tell_end(struct onward *ow, int32_t rank, const char *ended, const char *error)
 {
     static const double arrival_limit_s = 0.1;
     char host[RUNDIR_HOST_BYTES] = "";
@@ -52,21 +77,20 @@ void news_tell_end(struct onward *ow, const char *ended, const char *error)
     if (keeper_call_is_possible())
         json_decref(call_launcher(ow,
                                   json_pack("{s:s, s:i, s:s, s:s}", "kind", "rank_end", "rank",
-                                            ow->role.rank, "host", host, "ended", ended),
+                                            rank, "host", host, "ended", ended),
                                   error, arrival_limit_s));
 }
 
-enum news_verdict news_tell_error(struct onward *ow, const char *text, enum script_stage stage,
-                                  int64_t restored_step)
+enum news_verdict news_tell_error(struct onward *ow, int32_t rank, const char *text,
+                                  enum script_stage stage, int64_t restored_step)
 {
     const char *value = "", *where = stage == SCRIPT_IN_RESTORE          ? "restore"
                                      : stage == SCRIPT_IN_REPEATED_SETUP ? "setup"
                                                                          : "step";
-    json_t *answer =
-        call_launcher(ow,
-                      json_pack("{s:s, s:s, s:i, s:I}", "what", "error", "in", where, "rank",
-                                ow->role.rank, "step", (json_int_t)restored_step),
-                      text, answer_limit_s);
+    json_t *answer = call_launcher(ow,
+                                   json_pack("{s:s, s:s, s:i, s:I}", "what", "error", "in", where,
+                                             "rank", rank, "step", (json_int_t)restored_step),
+                                   text, answer_limit_s);
     json_unpack(answer, "{s:s}", "value", &value);
     enum news_verdict verdict = !strcmp(value, "end")       ? NEWS_END
                                 : !strcmp(value, "restart") ? NEWS_RESTART

@@ -6,11 +6,17 @@
 #include <stdbool.h>
 
 #include "fixed_ranks/protocol.h"
+#include "fixed_ranks/rank_process.h"
 #include "onward.h"
 
 /* `what` is "warning", "unsaved", "restart" or "end". Waits a moment for the launcher's answer, so
  * that the text is known there before this member ends. */
 void news_tell(struct onward *ow, const char *what, const char *text);
+
+/* The same for a rank's text, unless another rank of this member has had it already. */
+void news_tell_once(struct onward *ow, const char *what, const char *text);
+/* Names the ranks' processes, for `onward stacks`. The heartbeats have room for only one. */
+void news_tell_processes(struct onward *ow, const struct rank_processes *all);
 
 enum news_verdict {
     NEWS_BLAME,   /* The error counts as a failure of the script or its host. */
@@ -19,10 +25,10 @@ enum news_verdict {
 };
 
 /* Tells of an exception that has ended the script, and returns what the launcher makes of it. */
-enum news_verdict news_tell_error(struct onward *ow, const char *text, enum script_stage stage,
-                                  int64_t restored_step);
+enum news_verdict news_tell_error(struct onward *ow, int32_t rank, const char *text,
+                                  enum script_stage stage, int64_t restored_step);
 
-/* Tells how this member's rank has failed. `ended` is like "SIGSEGV", or "" if that is unknown. */
-void news_tell_end(struct onward *ow, const char *ended, const char *error);
+/* Tells how a rank has failed. `ended` is like "SIGSEGV", or "" if that is unknown. */
+void news_tell_end(struct onward *ow, int32_t rank, const char *ended, const char *error);
 
 #endif

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <unistd.h>
 
 #include "apps/gang/gang_logs.h"
@@ -108,12 +109,14 @@ static int prepare(void *launch_context, const void *order, struct runner_launch
     return ONWARD_OK;
 }
 
-int rank_process_open(struct rank_process *process, const struct gang_settings *settings,
-                      struct error *error)
+int rank_processes_open(struct rank_processes *all, const struct gang_settings *settings,
+                        struct error *error)
 {
-    *process = (struct rank_process){
-        .settings = settings, .tees = {{.fd = -1}, {.fd = -1}}, .listener = -1, .socket = -1};
-    if ((process->is_of_step = step_rank_open(&process->step)))
+    *all = (struct rank_processes){
+        .settings = settings, .tees = {{.fd = -1}, {.fd = -1}}, .hang_ups = -1};
+    for (int i = 0; i < JOB_STEP_MAX_MEMBER_RANKS; i++)
+        all->list[i] = (struct rank_process){.listener = -1, .socket = -1, .pidfd = -1};
+    if ((all->is_of_step = step_rank_open(&all->step)))
         return ONWARD_OK;
     struct launch_context context = {.settings = settings,
                                      .command = gang_command_create(settings),
@@ -131,105 +134,158 @@ int rank_process_open(struct rank_process *process, const struct gang_settings *
         context.entry = NULL;
     snprintf(context.address, sizeof context.address, "onward-rank/%ld/%lld", (long)getpid(),
              (long long)clock_ns());
-    int code = runner_start(&runner, &process->runner, error);
+    int code = runner_start(&runner, &all->runner, error);
     gang_command_destroy(context.command);
-    if (code == ONWARD_OK && (process->listener = wire_listen(context.address)) < 0)
+    if (code == ONWARD_OK && (all->list[0].listener = wire_listen(context.address)) < 0)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "the socket for the script");
     return code;
 }
 
-int rank_process_begin(struct rank_process *process, const char *run,
-                       const struct gang_order *order, struct error *error)
+struct rank_process *rank_processes_add(struct rank_processes *all, int32_t rank)
 {
-    if (process->is_of_step)
-        return step_rank_listen(&process->step, (int)order->name.id, &process->listener, error);
-    gang_logs_follow(process->settings, run, order, process->tees);
-    process->has_begun =
-        runner_setup(process->runner, run, strlen(run)) && runner_give(process->runner, order, 1);
-    return process->has_begun
+    all->list[all->count].rank = rank;
+    return &all->list[all->count++];
+}
+
+static int listen_for_ranks(struct rank_processes *all, struct error *error)
+{
+    if ((all->hang_ups = epoll_create1(EPOLL_CLOEXEC)) < 0)
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "the sockets for the ranks");
+    int code = step_rank_expect_end(&all->step, error);
+    for (uint32_t i = 0; i < all->count && code == ONWARD_OK; i++)
+        code = step_rank_listen((uint32_t)all->list[i].rank, &all->list[i].listener, error);
+    return code;
+}
+
+int rank_processes_begin(struct rank_processes *all, const char *run,
+                         const struct gang_order *order, struct error *error)
+{
+    if (all->is_of_step)
+        return listen_for_ranks(all, error);
+    gang_logs_follow(all->settings, run, order, all->tees);
+    all->has_begun =
+        runner_setup(all->runner, run, strlen(run)) && runner_give(all->runner, order, 1);
+    return all->has_begun
                ? ONWARD_OK
                : error_set(error, ONWARD_ERR_IO, "the runner of rank %u is gone", order->name.id);
 }
 
-static void take_result(struct rank_process *process)
+static void number_end(struct rank_processes *all, struct rank_process *process)
 {
-    struct runner_result results[RUNNER_RESULTS_AT_ONCE];
-    int count = runner_take(process->runner, results, RUNNER_RESULTS_AT_ONCE);
-    if (count < 0) { /* The script has died with its runner. */
-        process->has_ended = true;
-        process->result = (struct runner_result){.signal = SIGKILL};
-    }
-    for (int i = 0; i < count; i++) {
-        if (results[i].news != RUNNER_RESULT)
-            continue;
-        process->has_ended = true;
-        process->result = results[i];
-    }
+    if (process->end_order == 0)
+        process->end_order = ++all->end_count;
 }
 
-static void note_end(struct rank_process *process, struct runner_result result)
+/* The site's launcher kills all ranks right after one has crashed. Only the order shows which. */
+static void note_end(struct rank_processes *all, struct rank_process *process,
+                     struct runner_result result)
 {
-    process->result = process->has_ended ? process->result : result;
+    if (process->has_ended)
+        return;
+    for (struct epoll_event event;
+         all->hang_ups >= 0 && epoll_wait(all->hang_ups, &event, 1, 0) > 0;)
+        number_end(all, event.data.ptr);
+    number_end(all, process);
+    process->result = result;
     process->has_ended = true;
 }
 
-void rank_process_wait(struct rank_process *process, int64_t limit_ns, bool wants_message)
+static void take_result(struct rank_processes *all)
 {
-    int end = process->is_of_step  ? process->step.ended_call
-              : process->has_ended ? -1
-                                   : runner_fd(process->runner);
-    struct pollfd fds[] = {{end, POLLIN, 0},
-                           {process->listener, POLLIN, 0},
-                           {wants_message ? process->socket : -1, POLLIN, 0}};
-    struct timespec limit = {limit_ns / 1000000000, limit_ns % 1000000000};
-    ppoll(fds, sizeof fds / sizeof *fds, &limit, NULL); /* A signal only ends the wait early. */
-    if (fds[0].revents && process->is_of_step)
-        step_rank_take_end(&process->step);
-    else if (fds[0].revents)
-        take_result(process);
-    if (process->step.has_step_ended && process->socket < 0)
-        note_end(process, (struct runner_result){.exit_status = 0});
-    if (fds[1].revents && (process->socket = wire_accept(process->listener, &process->pid)) >= 0)
-        wire_close(&process->listener);
-    for (int i = 0; wants_message && i < 2; i++)
-        gang_tee_look(&process->tees[i], process->has_ended);
+    struct runner_result results[RUNNER_RESULTS_AT_ONCE];
+    int count = runner_take(all->runner, results, RUNNER_RESULTS_AT_ONCE);
+    if (count < 0) /* The script has died with its runner. */
+        note_end(all, all->list, (struct runner_result){.signal = SIGKILL});
+    for (int i = 0; i < count; i++)
+        if (results[i].news == RUNNER_RESULT)
+            note_end(all, all->list, results[i]);
 }
 
-bool rank_process_receive(struct rank_process *process, struct wire_message *message)
+static void take_connection(const struct rank_processes *all, struct rank_process *process)
 {
-    enum wire_result result =
-        process->socket < 0 ? WIRE_EMPTY : wire_receive(process->socket, message);
-    if (result == WIRE_CLOSED)
-        wire_close(&process->socket);
+    if ((process->socket = wire_accept(process->listener, &process->pid)) < 0)
+        return;
+    wire_close(&process->listener);
+    if (!all->is_of_step)
+        return;
+    process->pidfd = step_rank_watch(process->pid);
+    /* If this fails, the rank's end counts from when the member reads of it. */
+    epoll_ctl(all->hang_ups, EPOLL_CTL_ADD, process->socket,
+              &(struct epoll_event){EPOLLONESHOT, {.ptr = process}});
+}
+
+void rank_processes_wait(struct rank_processes *all, int64_t limit_ns, bool wants_message)
+{
+    struct pollfd fds[JOB_STEP_MAX_MEMBER_RANKS + 1], *end = &fds[all->count];
+    *end = (struct pollfd){all->is_of_step          ? all->step.ended_call
+                           : all->list[0].has_ended ? -1
+                                                    : runner_fd(all->runner),
+                           POLLIN, 0};
+    for (uint32_t i = 0; i < all->count; i++) {
+        const struct rank_process *process = &all->list[i];
+        bool is_read = wants_message && process->is_heeded && process->socket >= 0;
+        fds[i] = (struct pollfd){is_read ? process->socket : process->listener, POLLIN, 0};
+    }
+    struct timespec limit = {limit_ns / 1000000000, limit_ns % 1000000000};
+    ppoll(fds, all->count + 1, &limit, NULL); /* A signal only ends the wait early. */
+    if (end->revents && all->is_of_step)
+        step_rank_take_end(&all->step);
+    else if (end->revents)
+        take_result(all);
+    for (uint32_t i = 0; i < all->count; i++) {
+        struct rank_process *process = &all->list[i];
+        if (all->step.has_step_ended && process->socket < 0)
+            note_end(all, process, (struct runner_result){.exit_status = 0});
+        if (fds[i].revents && process->listener >= 0)
+            take_connection(all, process);
+        process->is_readable = fds[i].revents || process->has_ended;
+    }
+    for (int i = 0; wants_message && i < 2; i++)
+        gang_tee_look(&all->tees[i], all->list[0].has_ended);
+}
+
+bool rank_process_receive(struct rank_processes *all, struct rank_process *process,
+                          struct wire_message *message)
+{
+    if (process->socket < 0 || !process->is_heeded || !process->is_readable)
+        return false;
+    enum wire_result result = wire_receive(process->socket, message);
     int32_t kind = result == WIRE_RECEIVED ? message->head.kind : 0;
     if (kind == SCRIPT_COUNTER && !process->counter)
         process->counter = step_counter_map(message->fds[0]);
     if (result == WIRE_RECEIVED)
         wire_close_fds(message);
-    if (process->is_of_step && (kind == SCRIPT_FAILS || kind == SCRIPT_ENDS))
-        note_end(process, (struct runner_result){.exit_status = (uint8_t)message->head.a});
-    if (process->is_of_step && result == WIRE_CLOSED)
-        note_end(process, (struct runner_result){.signal = SIGKILL});
+    if (all->is_of_step && (kind == SCRIPT_FAILS || kind == SCRIPT_ENDS))
+        note_end(all, process, (struct runner_result){.exit_status = (uint8_t)message->head.a});
+    if (all->is_of_step && result == WIRE_CLOSED)
+        note_end(all, process, (struct runner_result){.signal = SIGKILL});
+    if (result == WIRE_CLOSED)
+        wire_close(&process->socket);
     return result == WIRE_RECEIVED;
 }
 
-void rank_process_close(struct rank_process *process, bool with_grace)
+void rank_processes_close(struct rank_processes *all, bool with_grace)
 {
-    int64_t deadline_ns = clock_ns() + duration_ns(process->settings->grace_s + KILL_S);
+    int64_t deadline_ns = clock_ns() + duration_ns(all->settings->grace_s + KILL_S);
     bool waits =
-        with_grace && process->has_begun && !process->has_ended && runner_end_all(process->runner);
+        with_grace && all->has_begun && !all->list[0].has_ended && runner_end_all(all->runner);
     if (waits)
-        wire_close(&process->socket); /* The script then goes on without onward. */
-    while (waits && !process->has_ended && clock_ns() < deadline_ns)
-        rank_process_wait(process, LOOK_NS, true);
-    runner_stop(process->runner, false);
-    process->runner = NULL;
-    step_rank_close(&process->step);
-    process->has_ended = true;
+        wire_close(&all->list[0].socket); /* The script then goes on without onward. */
+    while (waits && !all->list[0].has_ended && clock_ns() < deadline_ns)
+        rank_processes_wait(all, LOOK_NS, true);
+    runner_stop(all->runner, false);
+    all->runner = NULL;
+    step_rank_close(&all->step);
     for (int i = 0; i < 2; i++) {
-        gang_tee_look(&process->tees[i], true);
-        gang_tee_close(&process->tees[i]);
+        gang_tee_look(&all->tees[i], true);
+        gang_tee_close(&all->tees[i]);
     }
-    wire_close(&process->socket);
-    wire_close(&process->listener);
+    wire_close(&all->hang_ups);
+    for (struct rank_process *each = all->list; each < all->list + JOB_STEP_MAX_MEMBER_RANKS;
+         each++) {
+        each->has_ended = true;
+        wire_close(&each->socket);
+        wire_close(&each->listener);
+        wire_close(&each->pidfd);
+    }
 }

@@ -10,9 +10,10 @@
 #include "runtime/member/options.h"
 #include "runtime/state/copies.h"
 #include "runtime/state/host_room.h"
+#include "runtime/state/own_state.h"
 #include "store/copies/local_disk.h"
 
-enum { LOOK_NS = 100000000, LEAST_DIRTY_BYTES = 16 << 20 };
+enum { LEAST_DIRTY_BYTES = 16 << 20 };
 /* A plan leaves room for parts that grow by this share, and by so many bytes. */
 enum { GROWTH_DIVISOR = 16, GROWTH_BYTES = 1 << 20 };
 
@@ -22,7 +23,22 @@ int room_open(struct room *room, struct onward *ow, struct error *error)
     room->ow = ow;
     room->peak_bytes = room->noted_bytes = host_room_read_peak(ow);
     room->kill_count = memory_count_kills();
-    return snapshot_files_open(&room->files, ow, error);
+    if (!(room->ranks = calloc(own_state_shard_count(ow), sizeof *room->ranks)))
+        return error_set(error, ONWARD_ERR_MEMORY, "no memory for the ranks' files");
+    room->count = own_state_shard_count(ow);
+    uint64_t offset = 0;
+    int code = snapshot_files_clear(ow, &offset, error);
+    for (uint32_t i = 0; i < room->count; i++)
+        room->ranks[i].files = (struct snapshot_files){
+            .ow = ow, .offset = offset, .rank = own_state_shard(ow, i).index};
+    return code;
+}
+
+/* A thread may still prepare a file, so the memory stays. */
+void room_close(struct room *room)
+{
+    for (uint32_t i = 0; i < room->count; i++)
+        snapshot_files_close(&room->ranks[i].files);
 }
 
 int room_open_spill(struct room *room, bool *has_disk)
@@ -87,13 +103,14 @@ void room_watch(struct room *room, pid_t script)
     room->script = script;
     if (clock_ns() < room->look_ns)
         return;
-    room->look_ns = clock_ns() + LOOK_NS;
+    room->look_ns = clock_ns() + ROOM_LOOK_NS;
     struct memory_use use = look(room);
     if (use.available_bytes < (uint64_t)storage_reserve_bytes(room->peak_bytes) / 2 &&
         takes_memory(room)) {
         room->is_short = true;
         guess_peak(room);
-        snapshot_files_release(&room->files, STORAGE_TIER_COUNT);
+        for (uint32_t i = 0; i < room->count; i++)
+            snapshot_files_release(&room->ranks[i].files, STORAGE_TIER_COUNT);
     } else if (room->is_planned && !room->is_short) {
         note_peak(room);
     }
@@ -123,11 +140,15 @@ static uint64_t with_growth(uint64_t bytes)
     return bytes + bytes / GROWTH_DIVISOR + GROWTH_BYTES;
 }
 
-bool room_wants_plan(const struct room *room, uint64_t part_bytes)
+bool room_wants_plan(const struct room *room, const struct snapshot *snapshot)
 {
-    return room->is_short || room->failure.code != ONWARD_OK ||
-           (part_bytes > 0 && (!room->is_planned || part_bytes > with_growth(room->planned_bytes) ||
-                               with_growth(part_bytes) < room->planned_bytes / 2));
+    for (uint32_t i = 0; i < room->count; i++) {
+        uint64_t bytes = snapshot->ranks[i].next_bytes, planned = room->ranks[i].planned_bytes;
+        if (bytes > 0 &&
+            (!room->is_planned || bytes > with_growth(planned) || with_growth(bytes) < planned / 2))
+            return true;
+    }
+    return room->is_short || room->failure.code != ONWARD_OK;
 }
 
 /* While a set follows each step, a snapshot begins before the set before it has arrived. */
@@ -147,15 +168,19 @@ static struct storage_host measure(struct room *room, struct memory_use *use)
 static bool add_sizes(struct room *room, const struct team *team)
 {
     struct onward *ow = room->ow;
-    int64_t size = (int64_t)with_growth(room->planned_bytes),
-            *sizes = calloc((size_t)ow->role.size, sizeof size);
+    int64_t size = 0, *sizes = calloc((size_t)ow->role.size, sizeof size);
+    bool is_large = false;
+    for (uint32_t i = 0; i < room->count; i++) {
+        size += (int64_t)with_growth(room->ranks[i].planned_bytes);
+        is_large |= room->ranks[i].planned_bytes >= SCRIPT_LARGE_STATE_BYTES / 2;
+    }
     bool is_done = sizes && team_gather_all(team, &size, sizeof size, sizes);
     room->own_bytes = 0;
     for (uint32_t i = 0; is_done && i < ow->seats.count; i++)
         if (ow->seats.list[i].rank >= 0 && !strcmp(ow->seats.list[i].host, ow->host))
             room->own_bytes += sizes[ow->seats.list[i].rank];
     free(sizes);
-    int64_t values[] = {room->own_bytes, room->planned_bytes >= SCRIPT_LARGE_STATE_BYTES / 2};
+    int64_t values[] = {room->own_bytes, is_large};
     if (!is_done || !team_max(team, values, 2))
         return false;
     room->others_bytes =
@@ -189,13 +214,14 @@ static void tell_plan(const struct room *room, const struct storage_host *host)
 
 /* A member objects to a plan with a number that is higher for a lower rank. So the first member
  * that the old plan does not fit says why. */
-bool room_plan(struct room *room, const struct team *team, uint64_t part_bytes)
+bool room_plan(struct room *room, const struct team *team, const struct snapshot *snapshot)
 {
     struct onward *ow = room->ow;
     struct memory_use use;
     enum storage_plan before = room->plan;
     int64_t objections[STORAGE_PLAN_COUNT] = {0}, own = ow->role.size - ow->role.rank;
-    room->planned_bytes = part_bytes;
+    for (uint32_t i = 0; i < room->count; i++)
+        room->ranks[i].planned_bytes = snapshot->ranks[i].next_bytes;
     if (!add_sizes(room, team))
         return false;
     struct storage_host host = measure(room, &use);
@@ -218,66 +244,70 @@ bool room_plan(struct room *room, const struct team *team, uint64_t part_bytes)
     return true;
 }
 
-static struct snapshot_file *add_file(struct room *room, uint64_t prepared_bytes)
+static struct snapshot_file *add_file(struct room *room, struct room_rank *rank,
+                                      uint64_t prepared_bytes)
 {
     enum storage_tier tier = storage_own_tier(room->plan);
     uint32_t most = room->is_large ? count_files(room) - copies_outlook(room->ow).has_earlier_sets
                                    : SNAPSHOT_MOST_FILES - 1;
     if (tier == STORAGE_NOWHERE || room->is_short ||
-        snapshot_files_count(&room->files, tier) >= most)
+        snapshot_files_count(&rank->files, tier) >= most)
         return NULL;
     if (room->is_large)
         copies_trim(room->ow);
-    return snapshot_files_add(&room->files, tier, prepared_bytes, &room->failure);
+    return snapshot_files_add(&rank->files, tier, prepared_bytes, &room->failure);
 }
 
-bool room_prepare(struct room *room)
+bool room_prepare(struct room *room, uint32_t part)
 {
+    struct room_rank *rank = &room->ranks[part];
     enum storage_tier tier = storage_own_tier(room->plan);
-    snapshot_files_release(&room->files, tier == STORAGE_NOWHERE ? STORAGE_TIER_COUNT : tier);
-    if (!room->is_large || snapshot_files_find(&room->files, tier, false))
+    snapshot_files_release(&rank->files, tier == STORAGE_NOWHERE ? STORAGE_TIER_COUNT : tier);
+    if (!room->is_large || snapshot_files_find(&rank->files, tier, false))
         return true;
-    add_file(room, room->planned_bytes);
+    add_file(room, rank, rank->planned_bytes);
     return false;
 }
 
 /* A part may outgrow the plan by its share of the room that the plan has left. */
-static void fill_target(struct room *room, const struct snapshot_file *file,
-                        struct script_target *target)
+static void fill_target(struct room *room, const struct room_rank *rank,
+                        const struct snapshot_file *file, struct script_target *target)
 {
-    struct memory_use use;
-    struct storage_host host = measure(room, &use);
-    int64_t ranks = seats_count_workers(&room->ow->seats, room->ow->host);
-    int64_t left_bytes = storage_left_bytes(&host, room->plan, file->tier);
+    if (room->measured.step != room->ow->complete_step)
+        room->measured.host = measure(room, &room->measured.use);
+    room->measured.step = room->ow->complete_step;
+    int64_t ranks = own_state_ranks_on_host(room->ow);
+    int64_t left_bytes = storage_left_bytes(&room->measured.host, room->plan, file->tier);
     int64_t copies = count_files(room) + 2 * copies_outlook(room->ow).has_partners *
                                              options_partner_hosts(&room->ow->options);
-    int64_t dirty_bytes = host_room_free_memory(&use, room->peak_bytes) / ranks / 2;
+    int64_t dirty_bytes = host_room_free_memory(&room->measured.use, room->peak_bytes) / ranks / 2;
     *target = (struct script_target){
-        .offset = room->files.offset,
-        .most_bytes = (room->is_planned ? with_growth(room->planned_bytes) : 0) +
+        .offset = rank->files.offset,
+        .most_bytes = (room->is_planned ? with_growth(rank->planned_bytes) : 0) +
                       (uint64_t)(left_bytes > 0 ? left_bytes / ranks / copies : 0),
         .dirty_bytes =
             file->is_in_memory
                 ? 0
                 : (uint64_t)(dirty_bytes > LEAST_DIRTY_BYTES ? dirty_bytes : LEAST_DIRTY_BYTES),
-        .generation = room->files.generation};
+        .generation = rank->files.generation};
 }
 
-struct snapshot_file *room_take(struct room *room, enum room_need need, bool may_displace,
-                                struct script_target *target)
+struct snapshot_file *room_take(struct room *room, uint32_t part, enum room_need need,
+                                bool may_displace, struct script_target *target)
 {
+    struct room_rank *rank = &room->ranks[part];
     enum storage_tier tier = storage_own_tier(room->plan);
     bool is_stuck = tier == STORAGE_NOWHERE || !may_displace;
-    snapshot_files_release(&room->files, tier == STORAGE_NOWHERE ? STORAGE_TIER_COUNT : tier);
-    struct snapshot_file *file = snapshot_files_find(&room->files, tier, true);
+    snapshot_files_release(&rank->files, tier == STORAGE_NOWHERE ? STORAGE_TIER_COUNT : tier);
+    struct snapshot_file *file = snapshot_files_find(&rank->files, tier, true);
     if (!file && (may_displace || !room->is_large))
-        file = add_file(room, 0);
+        file = add_file(room, rank, 0);
     if (!file && (need == ROOM_AT_ANY_COST ||
                   (need == ROOM_FOR_CHECKPOINT && (is_stuck || !room->is_large))))
-        file = snapshot_files_add(&room->files, STORAGE_NOWHERE, 0, &room->ow->error);
+        file = snapshot_files_add(&rank->files, STORAGE_NOWHERE, 0, &room->ow->error);
     if (!file)
         return NULL;
-    fill_target(room, file, target);
+    fill_target(room, rank, file, target);
     file->is_handed_out = true;
     file->step = room->ow->complete_step;
     return file;

@@ -9,12 +9,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "fixed_ranks/protocol.h"
 #include "runtime/state/host_room.h"
+#include "runtime/state/own_state.h"
 #include "store/io/file.h"
 #include "store/io/hash.h"
 
-/* Each rank learns of all ranks' large blobs. Smaller ones are not worth an entry in that list. */
+/* Each member learns of all ranks' large blobs. Smaller ones are not worth an entry there. */
 enum { LARGE_BYTES = 16384 };
 /* The manifest and the record of the files come before it, and always stay in their part. */
 enum { FIRST_DATA_BLOB = 2 };
@@ -24,20 +24,25 @@ struct holding {
     uint64_t digest[2], size; /* size 0: the entry is unused */
     uint64_t index;           /* in its rank's table */
     int32_t rank, is_stored;
+    int32_t worker, part; /* that serves the rank, and the rank's place there */
 };
 
-/* Those blobs of all ranks. Equal ones are adjacent, in the same order on every rank. */
+/* Those blobs of all ranks. Equal ones are adjacent, in the same order on every member. */
 struct holdings {
     struct holding *list;
     size_t count;
 };
 
-int snapshot_open(struct snapshot *snapshot, struct error *error)
+int snapshot_open(struct snapshot *snapshot, struct onward *ow)
 {
-    *snapshot = (struct snapshot){memfd_create("onward-roles", MFD_CLOEXEC), -1, 0};
-    return snapshot->roles_fd >= 0
-               ? ONWARD_OK
-               : error_set_errno(error, ONWARD_ERR_MEMORY, errno, "the memory for a rank's state");
+    *snapshot = (struct snapshot){.fetched_fd = -1, .count = own_state_shard_count(ow)};
+    for (uint32_t i = 0; i < snapshot->count; i++) {
+        snapshot->ranks[i].number = (int32_t)own_state_shard(ow, i).index;
+        if ((snapshot->ranks[i].roles_fd = memfd_create("onward-roles", MFD_CLOEXEC)) < 0)
+            return error_set_errno(&ow->error, ONWARD_ERR_MEMORY, errno,
+                                   "the memory for a rank's state");
+    }
+    return ONWARD_OK;
 }
 
 static bool has_same_bytes(const struct holding *one, const struct holding *other)
@@ -64,30 +69,45 @@ static bool has_digest(const struct script_blob *blob)
     return blob->size > 0 && (blob->digest[0] || blob->digest[1]);
 }
 
-/* The caller frees all->list, also after an error. */
-static int gather_holdings(const struct script_part *part, const struct team *team, int rank,
-                           int ranks, struct holdings *all, struct error *error)
+/* Returns the number of this worker's holdings, and writes them unless `list` is NULL. */
+static int64_t list_holdings(const struct snapshot *snapshot, int32_t worker, struct holding *list)
 {
-    int64_t most = 0, count = 0;
-    for (uint64_t i = 0; i < part->blob_count; i++)
-        most += has_digest(&part->blobs[i]);
+    int64_t count = 0;
+    for (uint32_t part = 0; part < snapshot->count; part++) {
+        const struct snapshot_rank *rank = &snapshot->ranks[part];
+        for (uint64_t i = 0; i < rank->part->blob_count; i++) {
+            const struct script_blob *blob = &rank->part->blobs[i];
+            if (list && has_digest(blob))
+                list[count] = (struct holding){.digest = {blob->digest[0], blob->digest[1]},
+                                               .size = blob->size,
+                                               .index = i,
+                                               .rank = rank->number,
+                                               .is_stored = blob->offset != 0,
+                                               .worker = worker,
+                                               .part = (int32_t)part};
+            count += has_digest(blob);
+        }
+    }
+    return count;
+}
+
+/* The caller frees all->list, also after an error. */
+static int gather_holdings(const struct snapshot *snapshot, struct onward *ow,
+                           const struct team *team, struct holdings *all)
+{
+    int64_t most = list_holdings(snapshot, ow->role.rank, NULL);
     if (!team_max(team, &most, 1))
         return ONWARD_ERR_LOST;
     struct holding *own =
         most < INT_MAX / (int64_t)sizeof *own ? calloc((size_t)most + 1, sizeof *own) : NULL;
-    all->count = (size_t)most * (size_t)ranks;
+    all->count = (size_t)most * (size_t)ow->role.size;
     all->list = own ? calloc(all->count + 1, sizeof *own) : NULL;
     if (!all->list) {
         free(own);
-        return error_set(error, ONWARD_ERR_MEMORY, "no memory to compare %zu tensors of the ranks",
-                         all->count);
+        return error_set(&ow->error, ONWARD_ERR_MEMORY,
+                         "no memory to compare %zu tensors of the ranks", all->count);
     }
-    for (uint64_t i = 0; i < part->blob_count; i++) {
-        const struct script_blob *blob = &part->blobs[i];
-        if (has_digest(blob))
-            own[count++] = (struct holding){
-                {blob->digest[0], blob->digest[1]}, blob->size, i, rank, blob->offset != 0};
-    }
+    list_holdings(snapshot, ow->role.rank, own);
     bool is_gathered = team_gather_all(team, own, (int)((size_t)most * sizeof *own), all->list);
     free(own);
     qsort(all->list, all->count, sizeof *all->list, compare_holdings);
@@ -148,30 +168,44 @@ static void add_digests(struct script_part *part)
     }
 }
 
-/* Returns a role for each blob, or NULL with an error. */
-static struct script_blob_role *begin_roles(const struct script_part *part, struct error *error)
+/* `what` names the part in an error. */
+static int begin_roles(struct snapshot_rank *rank, const char *what, struct error *error)
 {
-    struct script_blob_role *roles = calloc(part->blob_count + 1, sizeof *roles);
-    if (!roles)
-        error_set(error, ONWARD_ERR_MEMORY, "no memory for the roles of a rank's tensors");
-    for (uint64_t i = 0; roles && i < part->blob_count; i++)
-        roles[i].size = part->blobs[i].size;
-    return roles;
+    if (!script_part_is_whole(rank->part, rank->room_bytes))
+        return error_set(error, ONWARD_ERR_CORRUPT, "%s of rank %d: expected the format \"%s\"",
+                         what, rank->number, SCRIPT_PART_MAGIC);
+    if (!(rank->roles = calloc(rank->part->blob_count + 1, sizeof *rank->roles)))
+        return error_set(error, ONWARD_ERR_MEMORY, "no memory for the roles of a rank's tensors");
+    for (uint64_t i = 0; i < rank->part->blob_count; i++)
+        rank->roles[i].size = rank->part->blobs[i].size;
+    return ONWARD_OK;
 }
 
-static int write_roles(struct snapshot *snapshot, const struct script_part *part,
-                       const struct script_blob_role *roles, struct error *error)
+static int write_roles(struct snapshot_rank *rank, struct error *error)
 {
+    const struct script_part *part = rank->part;
+    const struct script_blob_role *roles = rank->roles;
     size_t bytes = part->blob_count * sizeof *roles;
     bool writes_all = is_small(part);
-    snapshot->next_bytes = align(table_end(part));
+    rank->next_bytes = align(table_end(part));
     for (uint64_t i = 0; i < part->blob_count; i++)
-        snapshot->next_bytes +=
-            writes_all || roles[i].role != SCRIPT_OMITS ? align(roles[i].size) : 0;
-    if (ftruncate(snapshot->roles_fd, (off_t)bytes) != 0)
+        rank->next_bytes += writes_all || roles[i].role != SCRIPT_OMITS ? align(roles[i].size) : 0;
+    if (ftruncate(rank->roles_fd, (off_t)bytes) != 0)
         return error_set_errno(error, ONWARD_ERR_MEMORY, errno, "the roles of a rank's tensors");
-    return file_write_at(snapshot->roles_fd, roles, bytes, 0, "the roles of a rank's tensors",
-                         error);
+    return file_write_at(rank->roles_fd, roles, bytes, 0, "the roles of a rank's tensors", error);
+}
+
+/* Frees the roles, and writes them first unless `code` is an error. Returns the first error. */
+static int end_roles(struct snapshot *snapshot, int code, struct error *error)
+{
+    for (struct snapshot_rank *rank = snapshot->ranks; rank < snapshot->ranks + snapshot->count;
+         rank++) {
+        if (code == ONWARD_OK)
+            code = write_roles(rank, error);
+        free(rank->roles);
+        rank->roles = NULL;
+    }
+    return code;
 }
 
 /* Returns the first of some equal blobs whose bytes a rank has, or NULL. */
@@ -196,8 +230,8 @@ static bool lacks_any(const struct holdings *all)
 /* A stored blob stays where it is, so the parts keep their sizes. Among equal candidates the rank
  * with the lightest load stores it. After a snapshot that was not whole no stored blob is given up,
  * so that a few attempts always lead to a whole one. */
-static void give_roles(const struct holding *equal, size_t count, int rank, bool is_whole,
-                       uint64_t *loads, struct script_blob_role *roles)
+static void give_roles(const struct holding *equal, size_t count, int worker, bool is_whole,
+                       uint64_t *loads, struct snapshot *snapshot)
 {
     const struct holding *chosen = equal;
     for (const struct holding *each = equal; each < equal + count; each++)
@@ -206,64 +240,70 @@ static void give_roles(const struct holding *equal, size_t count, int rank, bool
             chosen = each;
     loads[chosen->rank] += chosen->size;
     for (const struct holding *each = equal; count > 1 && each < equal + count; each++)
-        if (each->rank == rank)
-            roles[each->index].role =
+        if (each->worker == worker)
+            snapshot->ranks[each->part].roles[each->index].role =
                 each == chosen || (each->is_stored && !is_whole) ? SCRIPT_STORES : SCRIPT_OMITS;
 }
 
-static void drop_omitted(struct script_part *part, const struct script_blob_role *roles)
+static int digest_part(void *ranks, uint32_t index, struct error *error)
 {
+    struct snapshot_rank *rank = (struct snapshot_rank *)ranks + index;
+    int code = begin_roles(rank, "the state", error);
+    if (code == ONWARD_OK && is_small(rank->part))
+        add_digests(rank->part);
+    return code;
+}
+
+static int drop_omitted(void *ranks, uint32_t index, struct error *error)
+{
+    const struct snapshot_rank *rank = (struct snapshot_rank *)ranks + index;
+    const struct script_blob_role *roles = rank->roles;
+    struct script_part *part = rank->part;
+    (void)error;
     for (uint64_t i = 0; i < part->blob_count; i++)
         if (roles[i].role == SCRIPT_OMITS)
             part->blobs[i].offset = 0;
         else if (roles[i].role == SCRIPT_OWNS)
             memset(part->blobs[i].digest, 0, sizeof part->blobs[i].digest);
     close_gaps(part);
+    return ONWARD_OK;
 }
 
 int snapshot_reduce(struct snapshot *snapshot, struct onward *ow, const struct team *team,
-                    struct script_part *part, uint64_t room_bytes, bool *is_whole)
+                    bool *is_whole)
 {
     struct holdings all = {0};
-    if (!script_part_is_whole(part, room_bytes))
-        return error_set(&ow->error, ONWARD_ERR_CORRUPT,
-                         "the script's state: expected the format \"%s\"", SCRIPT_PART_MAGIC);
-    if (is_small(part))
-        add_digests(part);
-    uint64_t *loads = calloc((size_t)ow->role.size, sizeof *loads);
-    struct script_blob_role *roles = begin_roles(part, &ow->error);
-    int code = roles && loads
-                   ? gather_holdings(part, team, ow->role.rank, ow->role.size, &all, &ow->error)
-                   : error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to compare the ranks");
+    uint64_t *loads = calloc(served_total(&ow->served, (uint32_t)ow->role.size), sizeof *loads);
+    if (!loads)
+        return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to compare the ranks");
+    int code = background_for_each(snapshot->count, digest_part, snapshot->ranks, &ow->error);
+    if (code == ONWARD_OK)
+        code = gather_holdings(snapshot, ow, team, &all);
     *is_whole = *is_whole && code == ONWARD_OK && !lacks_any(&all);
     for (size_t first = 0, count; code == ONWARD_OK && first < all.count; first += count) {
         count = count_equal(&all, first);
         if (all.list[first].size > 0)
-            give_roles(&all.list[first], count, ow->role.rank, *is_whole, loads, roles);
+            give_roles(&all.list[first], count, ow->role.rank, *is_whole, loads, snapshot);
     }
     if (*is_whole)
-        drop_omitted(part, roles);
-    if (code == ONWARD_OK)
-        code = write_roles(snapshot, part, roles, &ow->error);
+        code = background_for_each(snapshot->count, drop_omitted, snapshot->ranks, &ow->error);
     free(all.list);
-    free(roles);
     free(loads);
-    return code;
+    return end_roles(snapshot, code, &ow->error);
 }
 
 /* ---- a restore ---- */
 
 struct fetching {
     struct onward *ow;
-    const struct script_part *part;
+    struct snapshot_rank *ranks;
     struct holdings all;
-    struct script_blob_role *roles;
-    int32_t *heads; /* for each rank, the first rank of its host */
-    size_t *served; /* for each such rank, one more than the last group that it has been given */
+    int32_t *heads; /* for each worker, the first worker of its host */
+    size_t *served; /* for each such worker, one more than the last group that it has been given */
     char *fetched;  /* NULL while only the sizes are summed */
     uint64_t bytes; /* of the fetched blobs so far */
-    int32_t *route; /* for one group: the rank that stores the blob, and then its receivers */
-    size_t reach;   /* So many ranks of each route have their blob before this round. */
+    int32_t *route; /* for one group: the worker that stores the blob, and then its receivers */
+    size_t reach;   /* So many workers of each route have their blob before this round. */
     size_t longest_route;
     struct team_transfer *transfers;
     size_t transfer_count;
@@ -279,20 +319,20 @@ static void find_heads(const struct onward *ow, int32_t *heads)
     }
 }
 
-/* Each rank that has the blob passes it to one more. If the source served all hosts itself, its
+/* Each worker that has the blob passes it to one more. If the source served all hosts itself, its
  * connections and its time would grow with the hosts. */
 static void plan_round(struct fetching *fetching, const struct holding *source, size_t length)
 {
     const int32_t *route = fetching->route;
     int rank = fetching->ow->role.rank;
     char *fetched = fetching->fetched + fetching->bytes;
+    struct script_part *part = fetching->ranks[source->part].part; /* if this is the source */
     for (size_t from = 0, to = fetching->reach; from < fetching->reach && to < length;
          from++, to++) {
         if (route[from] == rank)
             fetching->transfers[fetching->transfer_count++] = (struct team_transfer){
                 route[to], true,
-                from > 0 ? fetched
-                         : (char *)fetching->part + fetching->part->blobs[source->index].offset,
+                from > 0 ? fetched : (char *)part + part->blobs[source->index].offset,
                 source->size};
         if (route[to] == rank)
             fetching->transfers[fetching->transfer_count++] =
@@ -300,27 +340,28 @@ static void plan_round(struct fetching *fetching, const struct holding *source, 
     }
 }
 
-/* Plans one group of equal blobs. Of each host, one rank that lacks the blob receives it. A route
+/* Plans one group of equal blobs. Of each host, one worker that lacks the blob receives it. A route
  * begins behind its source, so that all hosts share the sending. */
 static void plan_group(struct fetching *fetching, size_t first, size_t count)
 {
     const struct holding *equal = &fetching->all.list[first], *source = find_stored(equal, count);
     int rank = fetching->ow->role.rank;
     size_t length = 1;
-    fetching->route[0] = source->rank;
+    fetching->route[0] = source->worker;
     for (size_t i = 0; i < count; i++) {
         const struct holding *each = &equal[((size_t)(source - equal) + i) % count];
-        int32_t head = fetching->heads[each->rank];
-        if (each->rank == rank)
-            fetching->roles[each->index] = (struct script_blob_role){each->size,
-                                                                     !each->is_stored ? SCRIPT_OMITS
-                                                                     : count > 1 ? SCRIPT_STORES
-                                                                                 : SCRIPT_OWNS,
-                                                                     fetching->bytes};
+        int32_t head = fetching->heads[each->worker];
+        if (each->worker == rank)
+            fetching->ranks[each->part].roles[each->index] =
+                (struct script_blob_role){each->size,
+                                          !each->is_stored ? SCRIPT_OMITS
+                                          : count > 1      ? SCRIPT_STORES
+                                                           : SCRIPT_OWNS,
+                                          fetching->bytes};
         if (each->is_stored || fetching->served[head] == first + 1)
             continue;
         fetching->served[head] = first + 1;
-        fetching->route[length++] = each->rank;
+        fetching->route[length++] = each->worker;
     }
     if (length > fetching->longest_route)
         fetching->longest_route = length;
@@ -341,7 +382,7 @@ static void plan_fetching(struct fetching *fetching)
     }
 }
 
-/* The first rank of a host makes the file, which has no name. The others open it through /proc. */
+/* The first worker of a host makes a file without a name. The others open it through /proc. */
 static int share_file(struct snapshot *snapshot, const struct fetching *fetching,
                       const struct team *team)
 {
@@ -362,7 +403,8 @@ static int share_file(struct snapshot *snapshot, const struct fetching *fetching
     if (code == ONWARD_OK && head != ow->role.rank &&
         (snapshot->fetched_fd = open(path, O_RDWR | O_CLOEXEC)) < 0)
         return error_set_errno(&ow->error, ONWARD_ERR_IO, errno,
-                               "%s: expected the restored state of rank %d", path, (int)head);
+                               "%s: expected the restored state of rank %d", path,
+                               served_next(&ow->served, head, -1));
     return code;
 }
 
@@ -386,42 +428,38 @@ static int fetch(struct snapshot *snapshot, struct fetching *fetching, const str
         plan_fetching(fetching);
         is_done = team_exchange(team, fetching->transfers, fetching->transfer_count);
     }
-    /* A script also reads the blobs that other ranks of its host receive. */
+    /* A script also reads the blobs that other workers of its host receive. */
     is_done = is_done && team_max(team, &nothing, 1);
     munmap(fetching->fetched, bytes);
-    return is_done ? write_roles(snapshot, fetching->part, fetching->roles, &ow->error)
-                   : ONWARD_ERR_LOST;
+    return is_done ? ONWARD_OK : ONWARD_ERR_LOST;
 }
 
-int snapshot_restore(struct snapshot *snapshot, struct onward *ow, const struct team *team,
-                     const struct script_part *part, uint64_t room_bytes)
+int snapshot_restore(struct snapshot *snapshot, struct onward *ow, const struct team *team)
 {
-    struct fetching fetching = {.ow = ow, .part = part};
-    if (!script_part_is_whole(part, room_bytes))
-        return error_set(&ow->error, ONWARD_ERR_CORRUPT,
-                         "the saved state: expected the format \"%s\"", SCRIPT_PART_MAGIC);
-    int code = gather_holdings(part, team, ow->role.rank, ow->role.size, &fetching.all, &ow->error);
+    struct fetching fetching = {.ow = ow, .ranks = snapshot->ranks};
+    int code = ONWARD_OK;
+    for (uint32_t i = 0; i < snapshot->count && code == ONWARD_OK; i++)
+        code = begin_roles(&snapshot->ranks[i], "the saved state", &ow->error);
+    if (code == ONWARD_OK)
+        code = gather_holdings(snapshot, ow, team, &fetching.all);
     if (code == ONWARD_OK && lacks_any(&fetching.all))
         code = error_set(&ow->error, ONWARD_ERR_CORRUPT,
                          "the saved state lacks a tensor: expected it in the part of some rank");
-    fetching.roles = begin_roles(part, NULL);
     fetching.heads = calloc((size_t)ow->role.size, sizeof *fetching.heads);
     fetching.served = calloc((size_t)ow->role.size, sizeof *fetching.served);
     fetching.route = calloc((size_t)ow->role.size + 1, sizeof *fetching.route);
     fetching.transfers = calloc(2 * fetching.all.count + 1, sizeof *fetching.transfers);
     if (code == ONWARD_OK)
-        code = fetching.roles && fetching.heads && fetching.served && fetching.route &&
-                       fetching.transfers
+        code = fetching.heads && fetching.served && fetching.route && fetching.transfers
                    ? fetch(snapshot, &fetching, team)
                    : error_set(&ow->error, ONWARD_ERR_MEMORY,
                                "no memory to fetch the tensors of other ranks");
     free(fetching.all.list);
-    free(fetching.roles);
     free(fetching.heads);
     free(fetching.served);
     free(fetching.route);
     free(fetching.transfers);
-    return code;
+    return end_roles(snapshot, code, &ow->error);
 }
 
 void snapshot_end_restore(struct snapshot *snapshot)

@@ -8,28 +8,38 @@
 #ifndef FIXED_RANKS_SNAPSHOT_H
 #define FIXED_RANKS_SNAPSHOT_H
 
+#include "fixed_ranks/protocol.h"
 #include "mpi/team_calls.h"
 #include "runtime/member/handle.h"
 #include "store/checkpoint/script_part.h"
 
-struct snapshot {
+struct snapshot_rank {
+    int32_t number;
     int roles_fd;
-    int fetched_fd;      /* the omitted blobs of this host's ranks, in a restore; -1: none */
     uint64_t next_bytes; /* the size of a snapshot that follows the roles */
+    struct script_part *part;
+    uint64_t room_bytes;            /* So many are readable from `part` on. */
+    struct script_blob_role *roles; /* only while they are worked out */
 };
 
-int snapshot_open(struct snapshot *snapshot, struct error *error);
+/* The snapshots of a member's ranks. */
+struct snapshot {
+    int fetched_fd; /* the omitted blobs of this host's ranks, in a restore; -1: none */
+    uint32_t count;
+    struct snapshot_rank ranks[JOB_STEP_MAX_MEMBER_RANKS];
+};
+
+int snapshot_open(struct snapshot *snapshot, struct onward *ow);
 
 /* Both functions are collective. They return ONWARD_ERR_LOST if the team gives up, and leave the
- * text of other errors in ow->error. `room_bytes` are readable from `part` on. */
+ * text of other errors in ow->error. The caller sets each rank's part and room_bytes first. */
 
-/* Gives the blobs their roles, and drops the omitted ones from the part. *is_whole says at first
+/* Gives the blobs their roles, and drops the omitted ones from the parts. *is_whole says at first
  * whether all ranks have written more than their tables, and then whether the parts are whole. */
 int snapshot_reduce(struct snapshot *snapshot, struct onward *ow, const struct team *team,
-                    struct script_part *part, uint64_t room_bytes, bool *is_whole);
-/* Fetches the blobs that the part omits, once for each host. */
-int snapshot_restore(struct snapshot *snapshot, struct onward *ow, const struct team *team,
-                     const struct script_part *part, uint64_t room_bytes);
+                    bool *is_whole);
+/* Fetches the blobs that the parts omit, once for each host. The parts are only read. */
+int snapshot_restore(struct snapshot *snapshot, struct onward *ow, const struct team *team);
 /* Frees the fetched blobs. Call this once all scripts have loaded their states. */
 void snapshot_end_restore(struct snapshot *snapshot);
 

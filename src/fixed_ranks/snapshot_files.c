@@ -27,19 +27,17 @@ static bool is_left_over(void *context, const struct saved_file *file)
              errno == ENOENT));
 }
 
-int snapshot_files_open(struct snapshot_files *files, struct onward *ow, struct error *error)
+int snapshot_files_clear(struct onward *ow, uint64_t *offset, struct error *error)
 {
     char buffer[PATH_MAX];
     const struct checkpoint_id id = handle_checkpoint_id(ow, ow->role.epoch, ow->complete_step);
-    memset(files, 0, sizeof *files);
-    files->ow = ow;
     for (enum storage_tier tier = 0; tier < STORAGE_TIER_COUNT; tier++) {
         struct saved_place place = host_room_place(ow, tier, buffer);
         if (place.directory && (tier != STORAGE_NOWHERE || ow->role.rank == 0))
             saved_prune(&place, SAVED_SNAPSHOT | (tier == STORAGE_DISK ? SAVED_COPIES : 0),
                         is_left_over, ow, NULL);
     }
-    return checkpoint_find_offset(&id, ow->arrays, &files->offset, error);
+    return checkpoint_find_offset(&id, ow->arrays, offset, error);
 }
 
 void snapshot_files_close(struct snapshot_files *files)
@@ -117,8 +115,8 @@ struct snapshot_file *snapshot_files_add(struct snapshot_files *files, enum stor
         error_set(error, ONWARD_ERR_LIMIT, "expected at most %d snapshots", SNAPSHOT_MOST_FILES);
         return NULL;
     }
-    snprintf(name, sizeof name, "i%lld.r%03d.%u.snapshot", (long long)files->ow->run.incarnation,
-             files->ow->role.rank, ++files->made_count);
+    snprintf(name, sizeof name, "i%lld.r%03u.%u.snapshot", (long long)files->ow->run.incarnation,
+             files->rank, ++files->made_count);
     *file = (struct snapshot_file){.fd = -1, .tier = tier, .step = -1};
     mode_t mode = tier == STORAGE_NOWHERE ? 0666 : 0600; /* A checkpoint is as open as others. */
     if (host_room_make(files->ow, tier, directory, error) == ONWARD_OK &&

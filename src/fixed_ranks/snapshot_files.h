@@ -31,11 +31,11 @@ struct snapshot_files {
     struct snapshot_file list[SNAPSHOT_MOST_FILES];
     uint64_t offset;     /* of the part in each file */
     uint64_t generation; /* counts the files that were given up */
-    uint32_t made_count;
+    uint32_t rank, made_count;
 };
 
-/* Removes the files that earlier starts have left. */
-int snapshot_files_open(struct snapshot_files *files, struct onward *ow, struct error *error);
+/* Removes the files that earlier starts have left, and finds the offset for new ones. */
+int snapshot_files_clear(struct onward *ow, uint64_t *offset, struct error *error);
 /* Removes the files' own names. The copies stay. */
 void snapshot_files_close(struct snapshot_files *files);
 

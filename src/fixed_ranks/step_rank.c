@@ -2,6 +2,7 @@
 #include "fixed_ranks/step_rank.h"
 
 #include <errno.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
@@ -23,17 +24,54 @@ enum { FILES_BLOB = 1 }; /* as in python/onward/_script/snapshot.py */
 bool step_rank_open(struct step_rank *step)
 {
     const char *number = getenv(JOB_STEP_NUMBER_VARIABLE);
-    *step = (struct step_rank){
-        .number = number ? strtoll(number, NULL, 10) : 0, .ended_call = -1, .pidfd = -1};
+    *step = (struct step_rank){.number = number ? strtoll(number, NULL, 10) : 0, .ended_call = -1};
     return number && getenv(JOB_STEP_ADDRESS_VARIABLE);
 }
 
-int step_rank_listen(struct step_rank *step, int rank, int *listener, struct error *error)
+int step_rank_read_served(struct served_ranks *served, uint32_t member_count, struct error *error)
 {
-    char address[WIRE_ADDRESS_BYTES], request[128];
-    snprintf(address, sizeof address, "%.40s/%d", getenv(JOB_STEP_ADDRESS_VARIABLE), rank);
-    if ((*listener = wire_listen(address)) < 0)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "the socket for rank %d", rank);
+    static uint32_t members[JOB_STEP_MAX_RANKS], counts[JOB_STEP_MAX_RANKS];
+    const char *path = getenv(JOB_STEP_SERVED_VARIABLE);
+    if (!path || !strcmp(path, JOB_STEP_ONE_EACH))
+        return ONWARD_OK;
+    json_t *list = json_load_file(path, 0, NULL);
+    size_t count = json_array_size(list);
+    bool fits = count >= member_count && count <= JOB_STEP_MAX_RANKS;
+    for (size_t rank = 0; fits && rank < count; rank++) {
+        members[rank] = (uint32_t)json_integer_value(json_array_get(list, rank));
+        fits = members[rank] < member_count && ++counts[members[rank]] <= JOB_STEP_MAX_MEMBER_RANKS;
+    }
+    for (uint32_t member = 0; fits && member < member_count; member++)
+        fits = counts[member] > 0;
+    json_decref(list);
+    if (!fits)
+        return error_set(error, ONWARD_ERR_IO,
+                         "%.500s: expected the ranks of onward's %u processes", path, member_count);
+    *served = (struct served_ranks){(uint32_t)count, members};
+    return ONWARD_OK;
+}
+
+int step_rank_listen(uint32_t rank, int *listener, struct error *error)
+{
+    char address[WIRE_ADDRESS_BYTES];
+    snprintf(address, sizeof address, "%.40s/%u", getenv(JOB_STEP_ADDRESS_VARIABLE), rank);
+    return (*listener = wire_listen(address)) >= 0
+               ? ONWARD_OK
+               : error_set_errno(error, ONWARD_ERR_IO, errno, "the socket for rank %u", rank);
+}
+
+void step_rank_announce(void)
+{
+    char request[128];
+    snprintf(request, sizeof request, "{\"kind\":\"put\",\"value\":\"yes\",\"key\":\"%.40s\"}",
+             getenv(JOB_STEP_ADDRESS_VARIABLE));
+    int call = keeper_call(request);
+    keeper_call_end(&call);
+}
+
+int step_rank_expect_end(struct step_rank *step, struct error *error)
+{
+    char request[128];
     snprintf(request, sizeof request,
              "{\"kind\":\"get\",\"waits\":true,\"key\":\"" JOB_STEP_ENDED_KEY "\"}",
              (long long)step->number);
@@ -49,9 +87,9 @@ void step_rank_take_end(struct step_rank *step)
     free(answer);
 }
 
-void step_rank_watch(struct step_rank *step, pid_t pid)
+int step_rank_watch(pid_t pid)
 {
-    step->pidfd = (int)syscall(PIDFD_OPEN_CALL, pid, 0);
+    return (int)syscall(PIDFD_OPEN_CALL, pid, 0);
 }
 
 /* Returns the wait status of a process that its parent has reaped, or 0. This is the PIDFD_GET_INFO
@@ -69,11 +107,11 @@ static int read_reaped_status(int pidfd)
 }
 
 /* The rank closes its socket as it exits. /proc has its signal until its parent has reaped it. */
-void step_rank_name_end(const struct step_rank *step, pid_t pid, char *text, size_t text_bytes)
+void step_rank_name_end(int pidfd, pid_t pid, char *text, size_t text_bytes)
 {
     int status = process_killed_status(pid);
     for (int look = 0; status == 0 && look < END_LOOKS; look++)
-        if ((status = read_reaped_status(step->pidfd)) == 0)
+        if ((status = read_reaped_status(pidfd)) == 0)
             sleep_ns(END_LOOK_NS);
     text[0] = '\0';
     if (status != 0)
@@ -83,7 +121,6 @@ void step_rank_name_end(const struct step_rank *step, pid_t pid, char *text, siz
 
 void step_rank_close(struct step_rank *step)
 {
-    wire_close(&step->pidfd);
     keeper_call_end(&step->ended_call);
 }
 

@@ -140,8 +140,7 @@ static int read_arrays(struct onward *ow, int64_t step)
 static int read_state(struct onward *ow, const struct pass *pass)
 {
     if (own_state_is_used(ow))
-        return own_state_read_checkpoint(ow, pass->opening.step, (uint32_t)pass->lineup_rank,
-                                         seats_count_workers(&pass->seats, ow->host));
+        return own_state_read_checkpoint(ow, pass->opening.step);
     return ow->kept ? kept_read_checkpoint(ow, pass->opening.step, (uint32_t)pass->lineup_rank,
                                            pass->opening.size)
                     : read_arrays(ow, pass->opening.step);
@@ -274,6 +273,8 @@ int change_bring_state(struct onward *ow, struct pass *pass)
 int change_lay_out(struct onward *ow, struct pass *pass)
 {
     int code = shards_lay_out(ow, pass->lineup_rank, (int)pass->opening.size);
+    if (code == ONWARD_OK)
+        code = own_state_lay_out(ow, &pass->seats, pass->lineup_rank);
     if (code == ONWARD_ERR_INPUT)
         pass->flags &= ~FLAG_LAYOUT;
     return code == ONWARD_ERR_INPUT ? ONWARD_OK : code;

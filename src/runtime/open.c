@@ -172,6 +172,7 @@ static void release(struct onward *ow)
     slots_release(ow);
     kept_release(ow);
     unread_forget(ow);
+    own_state_release(ow);
     shards_release(ow);
     refusals_release(ow);
     free(ow->faults);

@@ -33,7 +33,7 @@ static const struct copy_id message_held[] = {
 };
 enum { MESSAGE_HELD = sizeof message_held / sizeof message_held[0], MESSAGE_KEPT = 2 };
 
-static struct partner message_receiver = {.listen_fd = -1, .fd = -1, .receive_fd = -1};
+static struct partner message_receiver = {.listen_fd = -1};
 static char message_held_paths[MESSAGE_HELD][PATH_MAX];
 static char message_directory[PATH_MAX];
 

@@ -11,6 +11,7 @@ lab_tests = \
 	tests/lab/down.lab \
 	tests/lab/fenced.lab \
 	tests/lab/interfaces.lab \
+	tests/lab/many_ranks.lab \
 	tests/lab/mpirun.lab \
 	tests/lab/other_user.lab \
 	tests/lab/plate_host.lab \
@@ -103,3 +104,4 @@ lab_more_tests = \
 EXTRA_DIST += tests/lab/catch_up.py tests/lab/colleague.sh tests/lab/other_user_wheel.lab
 EXTRA_DIST += tests/lab/guest tests/lab/nfs.sh
 EXTRA_DIST += tests/lab/heavy.sh tests/lab/link tests/lab/links.sh tests/lab/takeover.sh tests/lab/cached_mount.py
+EXTRA_DIST += tests/lab/crowd.c tests/lab/crowd.sh tests/lab/sleeping_mpi.c

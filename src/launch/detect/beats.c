@@ -42,7 +42,7 @@ void beats_begin(struct beats *beats, int64_t incarnation)
     beats->telling = (struct beats_telling){.when_s = 0};
     beats->telling_epoch = 0;
     beats->unsettled_s = 0;
-    beats->has_stepped = false;
+    beats->has_stepped = beats->has_several_ranks = false;
     memset(beats->slots, 0, sizeof beats->slots);
     memset(beats->hosts, 0, sizeof beats->hosts);
 }
@@ -303,6 +303,11 @@ bool beats_heard(const struct beats *beats, const char *host)
 void beats_forget(struct beats *beats, uint32_t index)
 {
     beats->entries[index].gone = true;
+}
+
+void beats_note_several_ranks(struct beats *beats)
+{
+    beats->has_several_ranks = true;
 }
 
 void beats_defer(struct beats *beats, uint32_t index, double now_s)

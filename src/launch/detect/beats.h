@@ -61,6 +61,9 @@ void beats_destroy(struct beats *beats);
  * accepted from now on. */
 void beats_begin(struct beats *beats, int64_t incarnation);
 
+/* A worker of this incarnation serves several ranks, so even the only one is no lone worker. */
+void beats_note_several_ranks(struct beats *beats);
+
 /* Shortens the limit for a hanging worker, regardless of hang_s. This is for a task that was asked
  * to stop. */
 void beats_hurry(struct beats *beats, bool hurries);

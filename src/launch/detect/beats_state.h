@@ -35,7 +35,7 @@ struct beats {
         earlier_longest_ms; /* A new host joins by a new mpirun, and has its slow first step. */
     bool hurries;           /* the task is to stop */
     bool has_stepped;       /* a worker has completed a step of this incarnation */
-    bool has_told_standstill;
+    bool has_told_standstill, has_several_ranks;
     struct beats_telling telling;
     int64_t telling_epoch; /* the epoch of the member that sent `telling` */
     double unsettled_s;    /* when a silent member last spoke again or was killed */

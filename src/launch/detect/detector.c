@@ -53,6 +53,7 @@ int detector_open(struct detector *detector, const struct detector_settings *set
 void detector_begin(struct detector *detector, int64_t incarnation)
 {
     beats_begin(detector->beats, incarnation);
+    stacks_forget_processes(&detector->stacks);
     link_watch_begin(detector->links, incarnation);
     exits_begin(&detector->exits, incarnation);
     detector->culprit = (struct process_exit){.ended_s = 0};
@@ -409,6 +410,12 @@ void detector_take_message(struct detector *detector, uint32_t host, const json_
         link_watch_take(detector->links, host, message);
 }
 
+void detector_take_processes(struct detector *detector, const json_t *call)
+{
+    stacks_take_processes(&detector->stacks, call);
+    beats_note_several_ranks(detector->beats);
+}
+
 void detector_listen(struct detector *detector)
 {
     hear(detector);
@@ -452,6 +459,7 @@ void detector_event(struct detector *detector, const json_t *event)
 void detector_close(struct detector *detector)
 {
     listen_close(&detector->listener);
+    stacks_forget_processes(&detector->stacks);
     exits_clear(&detector->exits);
     link_watch_destroy(detector->links);
     detector->links = NULL;

@@ -79,4 +79,7 @@ void detector_event(struct detector *detector, const json_t *event);
 
 void detector_close(struct detector *detector);
 
+/* Takes the call by which a member with several ranks names their processes. */
+void detector_take_processes(struct detector *detector, const json_t *call);
+
 #endif

@@ -112,6 +112,11 @@ static bool has_given_limit(const struct beats *beats)
     return beats->settings.hang_s > 0 || beats->hurries;
 }
 
+static bool is_lone(const struct beats *beats, const struct lineup_view *view)
+{
+    return view->count == 1 && !beats->has_several_ranks;
+}
+
 /* Half of the workers suffice if they are on several hosts. */
 static bool is_common(const struct lineup_view *view)
 {
@@ -205,7 +210,7 @@ struct beats_finding hangs_find(const struct beats *beats, double now_s)
     double hang_s = hang_limit_s(beats, &view);
     if (!view.settled || now_s - view.moved_s <= hang_s)
         return nothing;
-    if (view.inside > 0 || (is_given && view.count == 1))
+    if (view.inside > 0 || (is_given && is_lone(beats, &view)))
         return find_in_step(beats, &view, BEATS_HANG, hang_s, is_given);
     return is_given && !view.killed ? find_in_step(beats, &view, BEATS_STUCK, hang_s, is_given)
                                     : nothing;
@@ -246,7 +251,7 @@ struct beats_finding beats_find_late(struct beats *beats, double now_s)
     /* A user who has set a limit needs to know why a lone worker outlives it. */
     bool is_spared = is_last_copy(beats, &view) && has_given_limit(beats) &&
                      now_s - view.moved_s > usual_limit_s(beats, &view);
-    if (!view.settled || view.killed || (view.count < 2 && !is_spared) ||
+    if (!view.settled || view.killed || (is_lone(beats, &view) && !is_spared) ||
         now_s - view.moved_s <= late_s)
         return nothing;
     struct beats_finding late =

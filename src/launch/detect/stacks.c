@@ -27,6 +27,20 @@ void stacks_take(struct stacks *stacks, uint32_t host, const json_t *message)
                         json_object_get(message, "stack"));
 }
 
+void stacks_take_processes(struct stacks *stacks, const json_t *call)
+{
+    char key[KEY_BYTES];
+    snprintf(key, sizeof key, "%lld", event_number(call, "member"));
+    stacks->served = stacks->served ? stacks->served : json_object();
+    json_object_set(stacks->served, key, json_object_get(call, "processes"));
+}
+
+void stacks_forget_processes(struct stacks *stacks)
+{
+    json_decref(stacks->served);
+    stacks->served = NULL;
+}
+
 /* Returns the number of places if the host is unknown. */
 static uint32_t find_host(const struct places *places, const json_t *worker)
 {
@@ -35,19 +49,38 @@ static uint32_t find_host(const struct places *places, const json_t *worker)
     return place ? (uint32_t)(place - places->list) : places->count;
 }
 
-static json_t *list_workers(const struct beats *beats, const struct beats_finding *only)
+/* The list stays in the order of the ranks. */
+static void insert_worker(json_t *workers, json_int_t rank, const char *host, json_int_t pid)
 {
+    size_t at = 0;
+    for (size_t end = json_array_size(workers); at < end;) {
+        size_t middle = (at + end) / 2;
+        if (event_number(json_array_get(workers, middle), "rank") > rank)
+            end = middle;
+        else
+            at = middle + 1;
+    }
+    json_array_insert_new(workers, at,
+                          json_pack("{s:I, s:s, s:I}", "rank", rank, "host", host, "pid", pid));
+}
+
+static json_t *list_workers(const struct stacks *stacks, const struct beats *beats,
+                            const struct beats_finding *only)
+{
+    char key[KEY_BYTES];
     json_t *workers = json_array();
     for (uint32_t i = 0; i < beats_count(beats); i++) {
         const struct beat *beat = beats_worker(beats, i);
         if (!beat || (only && only->index != i))
             continue;
-        size_t at = json_array_size(workers);
-        while (at > 0 && event_number(json_array_get(workers, at - 1), "rank") > beat->rank)
-            at--;
-        json_array_insert_new(workers, at,
-                              json_pack("{s:i, s:s, s:i}", "rank", beat->rank, "host", beat->host,
-                                        "pid", beat->program > 0 ? beat->program : beat->pid));
+        snprintf(key, sizeof key, "%u", beat->member);
+        const json_t *served = only ? NULL : json_object_get(stacks->served, key), *each;
+        if (!served)
+            insert_worker(workers, beat->rank, beat->host,
+                          beat->program > 0 ? beat->program : beat->pid);
+        for (size_t k = 0; (each = json_array_get(served, k)); k++)
+            insert_worker(workers, event_number(each, "rank"), beat->host,
+                          event_number(each, "pid"));
     }
     return workers;
 }
@@ -119,7 +152,7 @@ json_t *stacks_fetch(struct stacks *stacks, struct keepers *keepers, const struc
                      const struct beats_finding *only)
 {
     char key[KEY_BYTES];
-    json_t *workers = list_workers(beats, only), *groups = json_array();
+    json_t *workers = list_workers(stacks, beats, only), *groups = json_array();
     double end_s = clock_now_s() + answer_s;
     size_t asked = ask_keepers(keepers, workers);
     stacks->texts = json_object();

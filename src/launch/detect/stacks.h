@@ -15,13 +15,17 @@
 #define STACKS_ANSWER "stacks.json"
 
 struct stacks {
-    json_t *texts; /* {"HOST INDEX/PID": TEXT} during stacks_fetch, else NULL */
+    json_t *texts;  /* {"HOST INDEX/PID": TEXT} during stacks_fetch, else NULL */
+    json_t *served; /* {"MEMBER": [{"rank", "pid"}]} for members with several ranks, or NULL */
 };
 
 /* Waits up to 3 s for the stacks of all workers, or of `only` unless that is NULL. Returns the
  * groups, the smallest first, since the odd worker is mostly the cause. */
 json_t *stacks_fetch(struct stacks *stacks, struct keepers *keepers, const struct beats *beats,
                      const struct beats_finding *only);
+/* Takes a member's call with its ranks, whose stacks then stand for its own. */
+void stacks_take_processes(struct stacks *stacks, const json_t *call);
+void stacks_forget_processes(struct stacks *stacks);
 /* Takes a keeper's message with a stack. */
 void stacks_take(struct stacks *stacks, uint32_t host, const json_t *message);
 /* Adds functions and source lines to the frames of C, as far as addr2line finds them in a second.

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/descriptors.h"
 #include "base/job_step.h"
 #include "launch/follow/event.h"
 #include "launch/job_step/line_options.h"
@@ -16,6 +17,8 @@
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/script_record.h"
+
+#define SERVED_FILE JOB_STEP_FOLDER "/served.%lld.json"
 
 /* The ranks of a first start end their first step together, if all of them train. */
 static const double first_roll_s = 60;
@@ -143,9 +146,44 @@ static int write_seats(struct job_step *step, struct error *error)
     if (code != ONWARD_OK)
         return code;
     fprintf(stream.file, "%s\n", places[step->seats[0]].host.name);
-    for (uint32_t rank = 0; rank < step->seat_count; rank++)
-        fprintf(stream.file, "%s\n", places[step->seats[rank]].host.name);
+    for (uint32_t member = 0; member < step->seat_count; member++)
+        fprintf(stream.file, "%s\n", places[step->seats[member]].host.name);
     return file_stream_finish(code, &stream, error);
+}
+
+static int export_served(const char *text, struct error *error)
+{
+    return setenv(JOB_STEP_SERVED_VARIABLE, text, 1) == 0
+               ? ONWARD_OK
+               : error_set(error, ONWARD_ERR_MEMORY, "no memory for the members");
+}
+
+/* The name is new in each start, so that no host's cache shows an earlier list. */
+static int write_served(const struct job_step *step, const uint32_t *members, struct error *error)
+{
+    char name[64], path[PATH_MAX];
+    snprintf(name, sizeof name, SERVED_FILE, (long long)step->task->incarnation - 1);
+    if (file_join(path, sizeof path, run_of(step), name, NULL) == ONWARD_OK)
+        unlink(path);
+    if (step->seat_count == step->rank_count)
+        return export_served(JOB_STEP_ONE_EACH, error);
+    json_t *list = json_array();
+    for (uint32_t rank = 0; rank < step->rank_count; rank++)
+        json_array_append_new(list, json_integer(members[rank]));
+    snprintf(name, sizeof name, SERVED_FILE, (long long)step->task->incarnation);
+    int code = run_file_save(run_of(step), name, list, error);
+    if (code == ONWARD_OK)
+        code = file_join(path, sizeof path, run_of(step), name, error);
+    return code == ONWARD_OK ? export_served(path, error) : code;
+}
+
+/* The hosts of a job have the same hard limit of descriptors as its launcher. */
+static uint32_t most_ranks_of_member(void)
+{
+    rlim_t ranks = descriptors_most() / JOB_STEP_RANK_DESCRIPTORS;
+    return ranks < 1                           ? 1
+           : ranks < JOB_STEP_MAX_MEMBER_RANKS ? (uint32_t)ranks
+                                               : JOB_STEP_MAX_MEMBER_RANKS;
 }
 
 static bool is_spare(const struct job_step *step, uint32_t host)
@@ -161,19 +199,24 @@ static int seat_members(struct job_step *step, bool has_step, struct allotment *
                         struct error *error)
 {
     struct places *places = step->task->places;
-    step->seat_count = layout_seat_members(&step->record.layout, step->is_usable, places->count,
-                                           !has_step, step->seats);
+    uint32_t members[JOB_STEP_MAX_RANKS];
+    step->rank_count = layout_place_ranks(&step->record.layout, step->is_usable, places->count,
+                                          !has_step, step->hosts);
+    step->seat_count = layout_seat_members(step->hosts, step->rank_count, most_ranks_of_member(),
+                                           members, step->seats);
     for (uint32_t host = 0; host < places->count; host++)
         places->list[host].share = 0;
-    for (uint32_t rank = 0; rank < step->seat_count; rank++)
-        places->list[step->seats[rank]].share++;
+    for (uint32_t member = 0; member < step->seat_count; member++)
+        places->list[step->seats[member]].share++;
     for (uint32_t host = 0; host < places->count; host++)
         task_tell(step->task, (struct supervisor_event){.type = SUPERVISOR_HOST_SPARE,
                                                         .host = host,
                                                         .flag = is_spare(step, host)});
     allotment->member_count = step->seat_count;
     allotment->command.seats_file = places->is_alone ? NULL : step->seats_path;
-    int code = rundir_update_task(step->task->settings->rundir, step->seat_count, -1, error);
+    int code = rundir_update_task(step->task->settings->rundir, step->rank_count, -1, error);
+    if (code == ONWARD_OK)
+        code = write_served(step, members, error);
     if (code == ONWARD_OK)
         code = export_members(step, has_step, error);
     return code == ONWARD_OK && !places->is_alone ? write_seats(step, error) : code;
@@ -265,7 +308,7 @@ void job_step_take_tasks(struct job_step *step, uint32_t host, const json_t *mes
         return;
     start->search.is_complete = true;
     layout->task_count = count;
-    uint32_t hosts[LAUNCH_MAX_WORKERS];
+    uint32_t hosts[JOB_STEP_MAX_RANKS];
     for (uint32_t rank = 0; rank < layout->rank_count; rank++)
         hosts[rank] = layout->nodes[layout->ranks[rank].position];
     layout_take_nodes(layout, has_tasks, step->task->places->count);
@@ -294,16 +337,16 @@ static void tell_found(struct job_step *step, const char *program)
 static void seat_ranks(struct job_step *step)
 {
     struct error error;
-    uint32_t seats[LAUNCH_MAX_WORKERS];
-    uint32_t count = layout_seat_members(&step->record.layout, step->is_usable,
-                                         step->task->places->count, false, seats);
+    uint32_t hosts[JOB_STEP_MAX_RANKS];
+    uint32_t count = layout_place_ranks(&step->record.layout, step->is_usable,
+                                        step->task->places->count, false, hosts);
     step->start.search.due_s = 0;
     note_nodes(step);
     if (step_start_shield(step, &error) != ONWARD_OK)
         task_warn(step->task, error.text);
     if (!supervisor_is_running(&step->task->supervisor))
         return; /* The next start of mpirun answers. */
-    if (count == step->seat_count && !memcmp(seats, step->seats, count * sizeof *seats))
+    if (count == step->rank_count && !memcmp(hosts, step->hosts, count * sizeof *hosts))
         answer_ranks(step);
     else
         end_incarnation(step, JOB_STEP_RESEAT, "the members move to the ranks");
@@ -326,6 +369,10 @@ static void refuse_report(struct job_step *step, enum report_verdict verdict, co
         if (!step->start.has_told_nothing)
             warn_of_unsaved(step, text);
         step->start.has_told_nothing = true;
+    } else if (verdict == REPORT_TOO_MANY) {
+        snprintf(text, sizeof text, "%.100s has too many ranks: expected at most %d", program,
+                 JOB_STEP_MAX_RANKS);
+        decline(step, text);
     } else {
         decline(step, "several of its processes train as the same rank. Give each training a line "
                       "of its own");

@@ -40,7 +40,7 @@ struct step_start {
     bool is_concluded;     /* The members or the supervisor know of the launcher's end. */
     bool has_told_nothing; /* The user knows that no training has been found so far. */
     struct roll_call roll;
-    struct keepers_call calls[LAUNCH_MAX_WORKERS]; /* the reports that wait for their answer */
+    struct keepers_call calls[JOB_STEP_MAX_RANKS]; /* the reports that wait for their answer */
     struct {
         bool is_complete;
         double due_s, pause_s;
@@ -63,8 +63,9 @@ struct job_step {
     int start_count;
     int exit_status; /* with which the newest step has ended by itself, or 0 */
     enum job_step_wish wish;
-    bool is_usable[HOSTS_MAX]; /* at the newest start of mpirun */
-    uint32_t seats[LAUNCH_MAX_WORKERS], seat_count;
+    bool is_usable[HOSTS_MAX];                      /* at the newest start of mpirun */
+    uint32_t hosts[JOB_STEP_MAX_RANKS], rank_count; /* where the members expect the ranks */
+    uint32_t seats[JOB_STEP_MAX_RANKS], seat_count; /* the host of each member */
     char seats_path[PATH_MAX];
     char address[40]; /* of the members */
 };

@@ -58,17 +58,32 @@ void layout_take_hosts(struct layout *layout, const uint32_t *hosts)
     }
 }
 
-uint32_t layout_seat_members(const struct layout *layout, const bool *is_usable,
-                             uint32_t host_count, bool is_crowded, uint32_t *seats)
+uint32_t layout_place_ranks(const struct layout *layout, const bool *is_usable, uint32_t host_count,
+                            bool is_crowded, uint32_t *hosts)
 {
     uint32_t usable[HOSTS_MAX] = {0}, count = 0;
     for (uint32_t host = 0; host < host_count; host++)
         if (is_usable[host])
             usable[count++] = host;
-    uint32_t members = layout->rank_count && count ? layout->rank_count : count;
-    for (uint32_t rank = 0; rank < members; rank++)
-        seats[rank] = layout->rank_count && !is_crowded
+    uint32_t ranks = layout->rank_count && count ? layout->rank_count : count;
+    for (uint32_t rank = 0; rank < ranks; rank++)
+        hosts[rank] = layout->rank_count && !is_crowded
                           ? layout->nodes[layout->ranks[rank].position]
-                          : usable[(uint64_t)rank * count / members];
-    return members;
+                          : usable[(uint64_t)rank * count / ranks];
+    return ranks;
+}
+
+uint32_t layout_seat_members(const uint32_t *hosts, uint32_t rank_count, uint32_t most_ranks,
+                             uint32_t *members, uint32_t *seats)
+{
+    uint32_t ranks_of_host[HOSTS_MAX] = {0}, newest_of_host[HOSTS_MAX] = {0}, count = 0;
+    for (uint32_t rank = 0; rank < rank_count; rank++) {
+        uint32_t host = hosts[rank];
+        if (ranks_of_host[host]++ % most_ranks == 0) {
+            newest_of_host[host] = count;
+            seats[count++] = host;
+        }
+        members[rank] = newest_of_host[host];
+    }
+    return count;
 }

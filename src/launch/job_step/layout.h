@@ -9,9 +9,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/job_step.h"
 #include "launch/hosts/hosts.h"
 
-enum { LAYOUT_NAME_BYTES = 24, LAYOUT_NONE = HOSTS_MAX + LAUNCH_MAX_WORKERS };
+enum { LAYOUT_NAME_BYTES = 24, LAYOUT_NONE = HOSTS_MAX + JOB_STEP_MAX_RANKS };
 
 struct layout_rank {
     char name[LAYOUT_NAME_BYTES]; /* by which its process knows itself in each start */
@@ -22,7 +23,7 @@ struct layout_rank {
 struct layout {
     uint32_t node_count, task_count, rank_count; /* 0: not known yet */
     uint32_t nodes[HOSTS_MAX];                   /* LAYOUT_NONE: the job lacks that node */
-    struct layout_rank ranks[LAUNCH_MAX_WORKERS];
+    struct layout_rank ranks[JOB_STEP_MAX_RANKS];
 };
 
 /* Keeps the nodes that are usable, and adds the first spares. The list is then in the job's order,
@@ -36,9 +37,15 @@ void layout_take_nodes(struct layout *layout, const bool *has_tasks, uint32_t ho
  * LAYOUT_NONE. A host that is none of the nodes becomes one. */
 void layout_take_hosts(struct layout *layout, const uint32_t *hosts);
 
-/* Writes the host of each member, and returns their number. Each usable host has one member until
- * the ranks are known. If `is_crowded`, the ranks' members share the usable hosts. */
-uint32_t layout_seat_members(const struct layout *layout, const bool *is_usable,
-                             uint32_t host_count, bool is_crowded, uint32_t *seats);
+/* Writes the host of each rank, and returns their number. Each usable host counts as one rank until
+ * the ranks are known. If `is_crowded`, the ranks' states are shared out among the usable hosts. */
+uint32_t layout_place_ranks(const struct layout *layout, const bool *is_usable, uint32_t host_count,
+                            bool is_crowded, uint32_t *hosts);
+
+/* Gives each host one member for its ranks, and a further one for each `most_ranks`. Writes the
+ * member of each rank and the host of each member, and returns the number of members. They are in
+ * the order of their first ranks. */
+uint32_t layout_seat_members(const uint32_t *hosts, uint32_t rank_count, uint32_t most_ranks,
+                             uint32_t *members, uint32_t *seats);
 
 #endif

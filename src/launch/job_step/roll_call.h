@@ -19,6 +19,7 @@ enum report_verdict {
     REPORT_IS_LAST,  /* The layout now has the host of each rank. */
     REPORT_IS_LATE,  /* Another rank has started this one, and the layout has it already. */
     REPORT_CONFLICT, /* Another process has this rank, or counts other ranks. */
+    REPORT_TOO_MANY, /* The program has more than JOB_STEP_MAX_RANKS. */
     REPORT_SECOND,   /* The process trains beside or after the ranks. */
     REPORT_UNKNOWN   /* The process trains in the place of the ranks that earlier starts had. */
 };
@@ -26,9 +27,10 @@ enum report_verdict {
 /* A zeroed struct begins the roll call of one start of the step. */
 struct roll_call {
     uint32_t rank_count, reports;
+    uint32_t awaited; /* No rank below this one is missing. */
     bool is_complete;
-    bool has_reported[LAUNCH_MAX_WORKERS];
-    struct rank_report ranks[LAUNCH_MAX_WORKERS];
+    bool has_reported[JOB_STEP_MAX_RANKS];
+    struct rank_report ranks[JOB_STEP_MAX_RANKS];
 };
 
 enum report_verdict roll_call_take(struct roll_call *roll, struct layout *layout,

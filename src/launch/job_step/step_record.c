@@ -17,7 +17,7 @@ static const char file_name[] = JOB_STEP_FOLDER "/layout.json";
 static bool take_layout(struct layout *layout, const json_t *root, const struct places *places)
 {
     const json_t *nodes = json_object_get(root, "nodes"), *ranks = json_object_get(root, "ranks");
-    if (json_array_size(nodes) > HOSTS_MAX || json_array_size(ranks) > LAUNCH_MAX_WORKERS)
+    if (json_array_size(nodes) > HOSTS_MAX || json_array_size(ranks) > JOB_STEP_MAX_RANKS)
         return false;
     layout->node_count = (uint32_t)json_array_size(nodes);
     layout->rank_count = (uint32_t)json_array_size(ranks);

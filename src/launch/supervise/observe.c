@@ -143,6 +143,8 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
         value = script_news_take(&s->cause.script, task, message);
     else if (!strcmp(kind, "rank_end") && is_running)
         rank_ends_take_call(&s->cause.ends, task, message);
+    else if (!strcmp(kind, "processes") && is_running)
+        detector_take_processes(&s->monitor.detector, message);
     else if (!strcmp(kind, "confirm"))
         value = json_boolean(is_running);
     else if (!strcmp(kind, "evidence"))

@@ -15,7 +15,16 @@ static void add(json_t **list, int64_t rank, const char *host, const char *ended
     failure_add_end(*list, rank, host, run_file_mend_text(how));
 }
 
-/* A member of a job step cannot see its rank's signal, and dies of SIGKILL in any case. */
+static bool has_host(const json_t *list, const char *host)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (!strcmp(event_text(json_array_get(list, i), "host"), host))
+            return true;
+    return false;
+}
+
+/* A member of a job step cannot see its rank's signal, and dies of SIGKILL in any case. Its
+ * loss names its first rank, which is of use only if it has not told which one has failed. */
 void rank_ends_take_event(struct rank_ends *ends, const struct task *task, const json_t *event)
 {
     json_t *kill = json_object_get(event, "end");
@@ -28,7 +37,8 @@ void rank_ends_take_event(struct rank_ends *ends, const struct task *task, const
         else
             failure_add_hanging(ends->kills, json_object_get(event, "stacks"),
                                 event_text(kill, "how"));
-    } else if (!strcmp(event_text(event, "event"), "lost") && *event_text(event, "host")) {
+    } else if (!strcmp(event_text(event, "event"), "lost") && *event_text(event, "host") &&
+               !(task->settings->job_step && has_host(ends->told, event_text(event, "host")))) {
         add(&ends->told, event_number(event, "rank"), event_text(event, "host"),
             is_vague ? "" : ended, "");
     }

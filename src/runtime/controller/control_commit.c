@@ -13,6 +13,7 @@
 #include "base/background.h"
 #include "runtime/controller/control.h"
 #include "store/checkpoint/checkpoint_ragged.h"
+#include "store/checkpoint/slab.h"
 
 enum { QUICK_SHARDS = 64, QUICK_BYTES = 1 << 26 };
 
@@ -21,6 +22,8 @@ static void free_shards(struct attempt *attempt)
     for (uint32_t i = 0; i < attempt->shard_count; i++)
         free(attempt->shards[i].slabs);
     free(attempt->shards);
+    free(attempt->ranks);
+    attempt->ranks = NULL;
     attempt->shards = NULL;
     attempt->shard_count = 0;
 }
@@ -115,6 +118,24 @@ bool control_take_slabs(struct onward *ow, const struct message *message, size_t
            add_slabs(shard, message);
 }
 
+/* Records the ranks' shards that follow the message. Returns false unless they are awaited. */
+static bool take_ranks(struct onward *ow, const struct message *message, size_t size)
+{
+    struct attempt *attempt = &ow->control->attempt;
+    const struct rank_shard *told = (const void *)(message + 1);
+    uint32_t total = served_total(&ow->served, attempt->shard_count);
+    if (!shard_of(ow, message) || !control_is_of_attempt(ow, message) ||
+        size != sizeof *message + message->rank_count * sizeof *told ||
+        (!attempt->ranks && !(attempt->ranks = calloc(total, sizeof *told))))
+        return false;
+    for (uint32_t i = 0; i < message->rank_count; i++) {
+        if (told[i].rank >= total)
+            return false;
+        attempt->ranks[told[i].rank] = told[i];
+    }
+    return true;
+}
+
 /* Returns whether the sender's state checksum matches that of the attempt's first shard. A mismatch
  * fails the checkpoint, and the workers are ordered to find the faulty one. */
 static bool states_agree(struct onward *ow, const struct message *message)
@@ -139,7 +160,8 @@ void control_take_shard(struct onward *ow, const struct message *received, size_
 {
     struct attempt *attempt = &ow->control->attempt;
     const struct message message = *received; /* a copy: control_feed() may re-enter here */
-    if (!control_take_slabs(ow, received, size) || !states_agree(ow, &message))
+    if (!(message.rank_count > 0 ? take_ranks : control_take_slabs)(ow, received, size) ||
+        !states_agree(ow, &message))
         return;
     struct worker_shard *shard = shard_of(ow, &message);
     shard->shard = message.shard;
@@ -272,7 +294,22 @@ static int take_shards(const struct attempt *attempt, struct commit *commit, str
             memcpy(next, shard->slabs, shard->slab_count * sizeof *next);
         next += shard->slab_count;
     }
-    checkpoint_join_ragged(commit->arrays, commit->array_count, commit->slabs, commit->slab_count);
+    return ONWARD_OK;
+}
+
+static int take_rank_shards(const struct rank_shard *ranks, uint32_t count, struct commit *commit,
+                            struct error *error)
+{
+    commit->shard_count = commit->slab_count = count;
+    commit->shards = calloc(count, sizeof *commit->shards);
+    commit->slabs = calloc(count, sizeof *commit->slabs);
+    if (!commit->shards || !commit->slabs)
+        return error_set(error, ONWARD_ERR_MEMORY, "no memory for %u shards", count);
+    for (uint32_t i = 0; i < count; i++) {
+        commit->shards[i] = ranks[i].shard;
+        commit->slabs[i] = (struct checkpoint_slab){0, i, slab_whole(1, &ranks[i].length)};
+    }
+    checkpoint_join_ragged(commit->arrays, commit->array_count, commit->slabs, count);
     return ONWARD_OK;
 }
 
@@ -284,6 +321,9 @@ static int fill_commit(const struct onward *ow, struct commit *commit, struct er
     commit->array_count = control->array_count;
     memcpy(commit->arrays, control->arrays, sizeof commit->arrays);
     commit->shard_count = size < control->attempt.shard_count ? size : control->attempt.shard_count;
+    if (control->attempt.ranks)
+        return take_rank_shards(control->attempt.ranks,
+                                served_total(&ow->served, commit->shard_count), commit, error);
     return take_shards(&control->attempt, commit, error);
 }
 

@@ -9,6 +9,7 @@
 struct commit; /* control_commit.c */
 struct message;
 struct onward;
+struct rank_shard;
 
 /* A worker's report on its part of the checkpoint. */
 struct worker_shard {
@@ -28,9 +29,10 @@ struct attempt {
     struct commit *commit; /* the running commit, perhaps of an earlier attempt; or NULL */
     /* Cached list of the checkpoints on disk. While a commit runs, its thread owns the list. */
     struct checkpoint_listing *listed;
-    struct worker_shard *shards;               /* by rank */
-    uint32_t shard_count;                      /* capacity of shards */
-    int64_t epoch;                             /* the epoch that shards belongs to */
+    struct worker_shard *shards; /* by rank */
+    uint32_t shard_count;        /* capacity of shards */
+    int64_t epoch;               /* the epoch that shards belongs to */
+    struct rank_shard *ranks;    /* by fixed rank, if these have their own states; or NULL */
     struct run_metric metrics[RUNDIR_METRICS]; /* sent with the shard of rank 0 */
     uint32_t metric_count;
     int64_t sum_number; /* the attempt whose first shard gave state_sum */

@@ -115,7 +115,7 @@ void control_prefer_near_copies(struct onward *ow, const struct seats *seats)
         if (!copyset_is_same_state(other, copies->list) || other->shard >= copies->count)
             continue;
         struct copyset_entry *chosen = &copies->list[other->shard];
-        const struct seat *reader = seats_of_rank(seats, (int32_t)other->shard);
+        const struct seat *reader = seats_of_rank(seats, served_worker(&ow->served, other->shard));
         if (reader && strcmp(reader->host, seats->list[rank_of(chosen)].host) != 0 &&
             strcmp(reader->host, seats->list[rank_of(other)].host) == 0)
             *chosen = *other;

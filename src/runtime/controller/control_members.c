@@ -146,7 +146,8 @@ static void tell_loss(struct onward *ow, const struct core_member *lost,
     /* A worker that began a step had completed all earlier steps. */
     step = is_known ? point.step : step;
     json_t *extra = json_pack("{s:I, s:i, s:s, s:I}", "member", (json_int_t)lost->id, "rank",
-                              lost->rank, "host", seat.host, "pid", (json_int_t)seat.pid);
+                              served_next(&ow->served, lost->rank, -1), "host", seat.host, "pid",
+                              (json_int_t)seat.pid);
     if (is_known && point.subtask >= 0)
         json_object_set_new(extra, "subtask", json_integer(point.subtask));
     if (departure)
@@ -257,25 +258,30 @@ static const char *role_of(const struct seat *seat)
                              : "spare";
 }
 
+/* A member that serves several ranks has an entry for each. */
 static void write_members(struct onward *ow)
 {
-    struct run_members members = {.epoch = ow->control->opened.epoch, .count = ow->seats.count};
-    members.list = calloc(ow->seats.count, sizeof *members.list);
+    struct run_members members = {.epoch = ow->control->opened.epoch};
+    members.list = calloc(ow->seats.count + ow->served.rank_count, sizeof *members.list);
     if (!members.list)
         return;
     members.host_names = control_host_names();
     members.drained_hosts = control_drained_hosts();
     for (uint32_t i = 0; i < ow->seats.count; i++) {
         const struct seat *seat = &ow->seats.list[i];
-        struct run_member *one = &members.list[i];
+        struct run_member *one = &members.list[members.count++];
         *one = (struct run_member){.member = seat->member,
-                                   .rank = seat->rank,
+                                   .rank = served_next(&ow->served, seat->rank, -1),
                                    .is_controller = seat->member == ow->member,
                                    .pid = seat->program > 0 ? (uint32_t)seat->program : seat->pid,
                                    .relay_pid = ow->occupant.is_relay ? seat->pid : 0,
                                    .epoch = seat->epoch};
         snprintf(one->role, sizeof one->role, "%s", role_of(seat));
         snprintf(one->host, sizeof one->host, "%s", seat->host);
+        for (int32_t rank = one->rank; (rank = served_next(&ow->served, seat->rank, rank)) >= 0;) {
+            members.list[members.count] = *one;
+            members.list[members.count++].rank = rank;
+        }
     }
     control_await_log(ow);
     /* A failed write is tolerated, as for the status: a full disk must not stop the training. */

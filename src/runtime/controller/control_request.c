@@ -86,10 +86,10 @@ static enum request_verdict judge(const struct onward *ow, const struct run_requ
     enum request_verdict verdict = controller_judge_request(ow->control->core, event);
     bool by_host = event->request == REQUEST_DRAIN || event->request == REQUEST_UNDRAIN;
     reason[0] = '\0';
-    if (event->request == REQUEST_SCALE && ow->options.fixed_ranks > 0 &&
-        request->count != ow->options.fixed_ranks) {
-        snprintf(reason, reason_bytes, "the program has %lld fixed rank%s",
-                 (long long)ow->options.fixed_ranks, ow->options.fixed_ranks == 1 ? "" : "s");
+    int64_t ranks = served_total(&ow->served, (uint32_t)ow->options.fixed_ranks);
+    if (event->request == REQUEST_SCALE && ranks > 0 && request->count != ranks) {
+        snprintf(reason, reason_bytes, "the program has %lld fixed rank%s", (long long)ranks,
+                 ranks == 1 ? "" : "s");
         return REQUEST_UNKNOWN;
     }
     if (changes_lineup(event->request) && !transport_can_change(ow->transport)) {

@@ -116,7 +116,7 @@ static void fill_status(struct onward *ow, struct run_status *status)
     bool is_open = control_step_count(ow) == ONWARD_UNTIL_FINISH;
     status->step_count = is_open ? 0 : control_step_count(ow);
     status->checkpoint_step = controller_checkpoint_step(core);
-    status->workers = controller_worker_count(core);
+    status->workers = served_total(&ow->served, controller_worker_count(core));
     status->spares = controller_spare_count(core);
     status->draining = controller_draining_count(core);
     status->vacant = controller_vacant_count(core);

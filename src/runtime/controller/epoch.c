@@ -134,7 +134,8 @@ static json_t *workers_of_hosts(const struct onward *ow)
         const struct seat *seat = &ow->seats.list[i];
         json_int_t before = json_integer_value(json_object_get(hosts, seat->host));
         if (seat->rank >= 0)
-            json_object_set_new(hosts, seat->host, json_integer(before + 1));
+            json_object_set_new(hosts, seat->host,
+                                json_integer(before + served_count(&ow->served, seat->rank)));
     }
     return hosts;
 }
@@ -150,11 +151,11 @@ void control_report_epoch(struct onward *ow, double stall_s)
         return;
     bool is_least = may_have_lost_more(ow);
     control->told.epoch = story->action.epoch;
-    json_t *extra =
-        json_pack("{s:I, s:o, s:s, s:f, s:I, s:I, s:s}", "workers", (json_int_t)opened->size,
-                  "hosts", workers_of_hosts(ow), "cause", story->cause, "stall_s", stall_s,
-                  "steps_lost", (json_int_t)opened->steps_lost, "resume_step",
-                  (json_int_t)opened->step, "source", control_source_name(opened->source));
+    json_t *extra = json_pack(
+        "{s:I, s:o, s:s, s:f, s:I, s:I, s:s}", "workers",
+        (json_int_t)served_total(&ow->served, opened->size), "hosts", workers_of_hosts(ow), "cause",
+        story->cause, "stall_s", stall_s, "steps_lost", (json_int_t)opened->steps_lost,
+        "resume_step", (json_int_t)opened->step, "source", control_source_name(opened->source));
     if (ow->options.service && ow->options.step_count >= RUNDIR_ENDLESS_STEPS)
         json_object_del(extra, "steps_lost"); /* only the script of a gang knows them */
     else if (is_least)

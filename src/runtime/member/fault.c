@@ -186,7 +186,8 @@ static bool hits_rank(const struct onward *ow, const struct inject_fault *fault,
     bool has_program = !ow->occupant.is_relay || ow->occupant.pid > 0;
     switch (fault->target) {
     case INJECT_WORKER:
-        return has_program && ow->role.rank >= 0 && fault->index == rank;
+        return has_program && ow->role.rank >= 0 &&
+               served_worker(&ow->served, fault->index) == rank;
     case INJECT_CONTROLLER:
         return ow->control != NULL;
     case INJECT_SPARE:

@@ -16,6 +16,8 @@ libruntime_la_SOURCES += \
 	src/runtime/member/options.h \
 	src/runtime/member/seats.c \
 	src/runtime/member/seats.h \
+	src/runtime/member/served.c \
+	src/runtime/member/served.h \
 	src/runtime/member/settings.c \
 	src/runtime/member/settings.h \
 	src/runtime/member/stopwatch.c \

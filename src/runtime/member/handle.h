@@ -20,6 +20,7 @@
 #include "runtime/member/messages.h"
 #include "runtime/member/occupant.h"
 #include "runtime/member/seats.h"
+#include "runtime/member/served.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/copies/saved.h"
 #include "store/rundir/rundir.h"
@@ -73,6 +74,7 @@ struct onward {
     uint32_t member; /* 0 until registered */
     struct occupant occupant;
     struct seats seats;
+    struct served_ranks served;
     struct heritage heritage;
     struct onward_role role; /* epoch 0: none has opened yet; rank -1: none in this epoch */
     bool in_step;            /* onward_next returned ONWARD_STEP and the step has not ended */

@@ -57,7 +57,9 @@ static void move(struct onward *ow, enum beat_place place)
     atomic_store_explicit(&marks->place, (uint8_t)place, memory_order_relaxed);
     atomic_store_explicit(&marks->moves, moves + 1, memory_order_relaxed);
     atomic_store_explicit(&marks->member, ow->member, memory_order_relaxed);
-    atomic_store_explicit(&marks->rank, ow->role.rank, memory_order_relaxed);
+    atomic_store_explicit(&marks->rank,
+                          ow->marks.has_watched_rank ? ow->marks.watched_rank : ow->role.rank,
+                          memory_order_relaxed);
     atomic_store_explicit(&marks->epoch, ow->role.epoch, memory_order_relaxed);
     mark_complete_step(ow);
     mark_busy(ow, 0);
@@ -131,6 +133,14 @@ void mark_telling(struct onward *ow, int disk_errno)
     struct heart_marks *marks = &ow->marks.now;
     atomic_store_explicit(&marks->disk_errno, disk_errno, memory_order_relaxed);
     atomic_fetch_add_explicit(&marks->tellings, 1, memory_order_relaxed);
+}
+
+void mark_watched(struct onward *ow, int32_t rank, int32_t pid)
+{
+    ow->marks.has_watched_rank = true;
+    ow->marks.watched_rank = rank;
+    atomic_store(&ow->marks.now.rank, rank);
+    atomic_store(&ow->marks.now.program, pid);
 }
 
 void mark_program(struct onward *ow)

@@ -13,6 +13,8 @@ struct onward;
 
 /* marks.c alone knows the fields, but for the stopwatch. */
 struct marks {
+    bool has_watched_rank; /* The heartbeats name that rank in place of the worker. */
+    int32_t watched_rank;
     struct heart_marks now;
     struct stopwatch stopwatch; /* runs while the place is BEAT_STEP */
     struct heart *heart;        /* NULL: there is no launcher */
@@ -68,5 +70,8 @@ const _Atomic int64_t *marks_busy_until(const struct onward *ow);
 void marks_open_trace(struct onward *ow);
 struct local_id marks_trace_id(const struct onward *ow);
 void marks_close_trace(struct onward *ow);
+
+/* Lets the heartbeats speak of one of the fixed ranks that this worker serves. */
+void mark_watched(struct onward *ow, int32_t rank, int32_t pid);
 
 #endif

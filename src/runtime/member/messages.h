@@ -52,6 +52,12 @@ enum behind {
 /* The most hyperslabs in one message, and in one shard. */
 enum { SHARDS_ENTRIES_AT_ONCE = 200, SHARDS_MAX_ENTRIES = ONWARD_MAX_ARRAYS * ONWARD_MAX_SLABS };
 
+/* A rank's own state in a checkpoint. These follow a MESSAGE_SHARD in place of hyperslabs. */
+struct rank_shard {
+    uint64_t rank, length;
+    struct checkpoint_shard shard;
+};
+
 struct message {
     uint32_t kind, member;
     int64_t epoch, step;
@@ -66,7 +72,7 @@ struct message {
     struct checkpoint_shard shard;
     struct pace_sample pace;    /* in a report: the times of the steps since the one before */
     struct program_needs needs; /* in a report */
-    uint32_t metric_count, array_count, slab_count;
+    uint32_t metric_count, array_count, slab_count, rank_count;
     uint32_t slab_first; /* number of hyperslabs sent in earlier messages */
     struct run_metric metrics[RUNDIR_METRICS];
     int32_t code;

@@ -1,4 +1,4 @@
-/* partner.c - starts and stops the two threads, and passes orders to the sender; see partner.h. */
+/* partner.c - starts and stops the threads, and passes orders to the sender; see partner.h. */
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE 1 /* pthread_timedjoin_np */
 #endif
@@ -6,6 +6,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,7 +35,8 @@ static void find_addresses(struct partner_address *address)
 static int open_port(struct partner *partner, struct error *error)
 {
     uint16_t port;
-    if ((partner->listen_fd = ports_listen(BACKLOG, &port)) < 0)
+    if ((partner->listen_fd = ports_listen(BACKLOG, &port)) < 0 ||
+        fcntl(partner->listen_fd, F_SETFL, O_NONBLOCK) != 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "cannot listen for copies of shards");
     partner->address.port = port;
     find_addresses(&partner->address);
@@ -44,15 +46,23 @@ static int open_port(struct partner *partner, struct error *error)
     return ONWARD_OK;
 }
 
+static int add_receiver(struct partner *partner, struct error *error)
+{
+    struct partner_lane *lane = &partner->lanes[partner->receiver_count];
+    int code = background_start(&lane->receiver, partner_receive, lane, error);
+    partner->receiver_count += code == ONWARD_OK;
+    return code;
+}
+
 static int start_threads(struct partner *partner, struct error *error)
 {
-    int code = background_start(&partner->receiver, partner_receive, partner, error);
+    int code = add_receiver(partner, error);
     if (code != ONWARD_OK)
         return code;
     code = background_start(&partner->sender, partner_deliver, partner, error);
     if (code != ONWARD_OK) {
         atomic_store(&partner->ended, true);
-        pthread_join(partner->receiver, NULL);
+        pthread_join(partner->lanes[0].receiver, NULL);
     }
     return code;
 }
@@ -87,7 +97,10 @@ int partner_start(const struct saved_place *place, int64_t incarnation, struct p
     *result = NULL;
     if (!partner)
         return error_set(error, ONWARD_ERR_MEMORY, "no memory for the partner level");
-    partner->listen_fd = partner->fd = partner->receive_fd = -1;
+    partner->listen_fd = -1;
+    for (int i = 0; i < BACKGROUND_MOST_THREADS; i++)
+        partner->lanes[i] =
+            (struct partner_lane){.partner = partner, .send_fd = -1, .receive_fd = -1};
     partner->incarnation = incarnation;
     pthread_mutex_init(&partner->mutex, NULL);
     pthread_mutex_init(&partner->placing, NULL);
@@ -113,8 +126,9 @@ void partner_end(struct partner *partner)
     pthread_mutex_unlock(&partner->placing);
     partner_cancel(partner);
     pthread_mutex_lock(&partner->mutex);
-    if (partner->receive_fd >= 0)
-        shutdown(partner->receive_fd, SHUT_RDWR);
+    for (int i = 0; i < BACKGROUND_MOST_THREADS; i++)
+        if (partner->lanes[i].receive_fd >= 0)
+            shutdown(partner->lanes[i].receive_fd, SHUT_RDWR);
     pthread_mutex_unlock(&partner->mutex);
 }
 
@@ -126,7 +140,9 @@ void partner_stop(struct partner *partner)
     partner_end(partner);
     clock_gettime(CLOCK_REALTIME, &until);
     until.tv_sec += STOP_LIMIT_S;
-    bool has_received = pthread_timedjoin_np(partner->receiver, NULL, &until) == 0;
+    bool has_received = true;
+    for (uint32_t i = 0; i < partner->receiver_count; i++)
+        has_received &= pthread_timedjoin_np(partner->lanes[i].receiver, NULL, &until) == 0;
     bool has_sent = pthread_timedjoin_np(partner->sender, NULL, &until) == 0;
     if (has_received && has_sent)
         release(partner);
@@ -143,13 +159,24 @@ void partner_own_address(const struct partner *partner, struct partner_address *
     *address = partner ? partner->address : (struct partner_address){0};
 }
 
+/* If a thread cannot be started, the other receivers do its share. */
+void partner_name_shards(struct partner *partner, const uint32_t *shards, uint32_t count)
+{
+    partner->shards.count = count;
+    memcpy(partner->shards.list, shards, count * sizeof *shards);
+    while (partner->receiver_count < background_count_threads(count) &&
+           add_receiver(partner, NULL) == ONWARD_OK)
+        continue;
+}
+
 /* Aborts the transfer in progress. The caller holds the mutex. */
 static void give_up(struct partner *partner)
 {
     partner->order.number++;
     partner->has_order = partner->sends = false;
-    if (partner->fd >= 0)
-        shutdown(partner->fd, SHUT_RDWR);
+    for (int i = 0; i < BACKGROUND_MOST_THREADS; i++)
+        if (partner->lanes[i].send_fd >= 0)
+            shutdown(partner->lanes[i].send_fd, SHUT_RDWR);
     pthread_cond_broadcast(&partner->changed);
 }
 
@@ -163,6 +190,8 @@ void partner_send(struct partner *partner, const struct partner_address *to, uin
                                             .drop_below = drop_below,
                                             .turn = turn,
                                             .number = partner->order.number};
+    partner->order.shards =
+        partner->shards.count > 0 ? partner->shards : (struct partner_shards){{id->shard}, 1};
     memcpy(partner->order.to, to, to_count * sizeof *to);
     partner->has_order = partner->sends = true;
     partner->has_failed = false;
@@ -209,5 +238,10 @@ static int64_t processor_ns(pthread_t thread)
 
 int64_t partner_processor_ns(const struct partner *partner)
 {
-    return partner ? processor_ns(partner->sender) + processor_ns(partner->receiver) : 0;
+    if (!partner)
+        return 0;
+    int64_t used_ns = processor_ns(partner->sender) + partner->helpers_ns;
+    for (uint32_t i = 0; i < partner->receiver_count; i++)
+        used_ns += processor_ns(partner->lanes[i].receiver);
+    return used_ns;
 }

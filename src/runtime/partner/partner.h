@@ -3,7 +3,8 @@
  *
  * Each member listens on a TCP port, and publishes its address and a random token in its seat. One
  * thread receives copies, and another sends this worker's local copy straight from its file. Both
- * handle one copy at a time, at low priority, without MPI or HDF5.
+ * handle one copy at a time, at low priority, without MPI or HDF5. A worker with several shards has
+ * several such pairs of threads, the *lanes*, because one connection does not fill a fast link.
  *
  * The token keeps out processes of other tasks. It also identifies the right receiver when several
  * hosts share a private address. */
@@ -15,9 +16,11 @@
 
 #include "base/error.h"
 #include "base/interfaces.h"
+#include "base/job_step.h"
 #include "store/checkpoint/copy.h"
 
 enum { PARTNER_MAX_ADDRESSES = INTERFACES_MAX, PARTNER_MAX_RECEIVERS = 8 };
+enum { PARTNER_MAX_SHARDS = JOB_STEP_MAX_MEMBER_RANKS };
 
 /* Where a member receives copies. A `count` of 0 means that it receives none. */
 struct partner_address {
@@ -42,6 +45,9 @@ void partner_stop(struct partner *partner);
 void partner_see_epoch(struct partner *partner, int64_t epoch);
 void partner_own_address(const struct partner *partner, struct partner_address *address);
 
+/* From now on partner_send sends these shards of a set, and the receiver has lanes for as many. */
+void partner_name_shards(struct partner *partner, const uint32_t *shards, uint32_t count);
+
 /* The copies that may be queued ahead of this one at the receiver, which determine the sender's
  * timeout, and where they go. */
 struct partner_turn {
@@ -61,7 +67,7 @@ void partner_send(struct partner *partner, const struct partner_address *to, uin
  * (256 bytes) receives the reason for a failure. */
 enum partner_state partner_look(struct partner *partner, char *text);
 void partner_cancel(struct partner *partner);
-/* These return how long the last finished transfer took, and the processor time that both threads
+/* These return how long the last finished transfer took, and the processor time that all threads
  * have used so far. Both return 0 for NULL. */
 int64_t partner_transfer_ns(struct partner *partner);
 int64_t partner_processor_ns(const struct partner *partner);

@@ -1,7 +1,7 @@
 /* partner_receive.c - the thread that receives copies from other hosts; see partner.h.
  *
- * A copy goes to a temporary file, which is renamed once its checksums match. Senders are served
- * one at a time: parallel transfers would share the same link and take more CPU from the program.
+ * A copy goes to a temporary file, which is renamed once its checksums match. A lane serves one
+ * sender at a time: more transfers would share the same link and take more CPU from the program.
  * Each transfer has a time limit, so a stalled sender cannot block the others for long. A caller
  * gets its turn only with a whole head, so a connection without the token delays nobody. */
 #include <errno.h>
@@ -17,7 +17,7 @@
 #include "runtime/partner/partner_wire.h"
 #include "store/copies/local_disk.h"
 
-enum { POLL_MS = 100, MAX_CALLERS = 32 };
+enum { POLL_MS = 100, HEAD_MS = 10, MAX_CALLERS = 32 };
 
 static const int64_t ACCEPT_PAUSE_NS = 10000000;
 
@@ -127,23 +127,25 @@ bool partner_serve(struct partner *partner, struct partner_caller *caller)
     return true;
 }
 
-static void register_connection(struct partner *partner, int fd)
+static void register_connection(struct partner_lane *lane, int fd)
 {
+    struct partner *partner = lane->partner;
     pthread_mutex_lock(&partner->mutex);
-    partner->receive_fd = fd;
+    lane->receive_fd = fd;
     pthread_mutex_unlock(&partner->mutex);
 }
 
 /* Returns how many callers still wait. They stay in the order of their arrival. If the list is
  * full, the oldest one makes room: a sender's head follows its connection at once. */
-static int serve_callers(struct partner *partner, struct partner_caller *callers, int count)
+static int serve_callers(struct partner_lane *lane, struct partner_caller *callers, int count)
 {
+    struct partner *partner = lane->partner;
     int kept = 0;
     for (int i = 0; i < count; i++) {
         bool is_due = clock_ns() > callers[i].until_ns || (i == 0 && count == MAX_CALLERS);
-        register_connection(partner, callers[i].fd);
+        register_connection(lane, callers[i].fd);
         bool is_over = atomic_load(&partner->ended) || partner_serve(partner, &callers[i]);
-        register_connection(partner, -1);
+        register_connection(lane, -1);
         if (is_over || is_due)
             close(callers[i].fd);
         else
@@ -154,7 +156,8 @@ static int serve_callers(struct partner *partner, struct partner_caller *callers
 
 void *partner_receive(void *argument)
 {
-    struct partner *partner = argument;
+    struct partner_lane *lane = argument;
+    struct partner *partner = lane->partner;
     struct partner_caller callers[MAX_CALLERS];
     struct pollfd fds[MAX_CALLERS];
     int count = 0;
@@ -168,10 +171,12 @@ void *partner_receive(void *argument)
             (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* a child must not keep the connection open */
             callers[count++] = (struct partner_caller){
                 .fd = fd, .until_ns = clock_ns() + PARTNER_LIMIT_S * (int64_t)1000000000};
-        } else if (is_called) { /* the peer left or descriptors ran out: do not spin */
+            /* While the head is on its way, the next caller is left to another lane. */
+            poll(&(struct pollfd){fd, POLLIN, 0}, 1, count == 1 ? HEAD_MS : 0);
+        } else if (is_called && errno != EAGAIN) { /* descriptors ran out: do not spin */
             sleep_ns(ACCEPT_PAUSE_NS);
         }
-        count = serve_callers(partner, callers, count);
+        count = serve_callers(lane, callers, count);
     }
     while (count > 0)
         close(callers[--count].fd);

@@ -44,11 +44,12 @@ static int connect_to(const struct partner_address *to, int index)
 
 /* Publishes fd so that a cancellation can shut it down. Returns false if the order is cancelled
  * already. */
-static bool register_connection(struct partner *partner, uint64_t number, int fd)
+static bool register_connection(struct partner_lane *lane, uint64_t number, int fd)
 {
+    struct partner *partner = lane->partner;
     pthread_mutex_lock(&partner->mutex);
     bool is_newest = partner->order.number == number;
-    partner->fd = is_newest ? fd : -1;
+    lane->send_fd = is_newest ? fd : -1;
     pthread_mutex_unlock(&partner->mutex);
     return is_newest;
 }
@@ -93,11 +94,11 @@ static bool send_whole(int fd, int file, uint64_t bytes)
 
 /* Tries the receiver's addresses until a process accepts the token. An address that leads nowhere
  * costs seconds, so the next copies begin with the one that has answered. */
-static bool deliver(struct partner *partner, const struct partner_order *order, uint32_t receiver,
+static bool deliver(struct partner_lane *lane, const struct partner_order *order, uint32_t receiver,
                     struct partner_head *head, int file)
 {
     const struct partner_address *to = &order->to[receiver];
-    struct partner_route *route = &partner->routes[receiver];
+    struct partner_route *route = &lane->routes[receiver];
     int count = to->count < PARTNER_MAX_ADDRESSES ? to->count : PARTNER_MAX_ADDRESSES;
     if (route->token != to->token || route->index >= count || clock_now_s() > route->until_s)
         *route = (struct partner_route){to->token, 0, clock_now_s() + ROUTE_LIFE_S};
@@ -107,9 +108,9 @@ static bool deliver(struct partner *partner, const struct partner_order *order, 
         if (fd < 0)
             continue;
         bool is_right =
-            register_connection(partner, order->number, fd) && await_turn(fd, head, &order->turn);
+            register_connection(lane, order->number, fd) && await_turn(fd, head, &order->turn);
         bool is_done = is_right && send_whole(fd, file, head->bytes);
-        register_connection(partner, order->number, -1);
+        register_connection(lane, order->number, -1);
         close(fd);
         if (is_right)
             return is_done;
@@ -117,7 +118,7 @@ static bool deliver(struct partner *partner, const struct partner_order *order, 
     return false;
 }
 
-static bool send_copy(struct partner *partner, const struct partner_order *order)
+static bool send_copy(struct partner_lane *lane, const struct partner_order *order, uint32_t shard)
 {
     struct partner_head head;
     struct stat status;
@@ -125,9 +126,10 @@ static bool send_copy(struct partner *partner, const struct partner_order *order
     memset(&head, 0, sizeof head);
     memcpy(head.magic, PARTNER_MAGIC, sizeof head.magic);
     head.id = order->id;
+    head.id.shard = shard;
     head.drop_below = order->drop_below;
     head.is_for_disk = order->turn.is_for_disk;
-    int file = copy_path(&partner->place, &order->id, path, NULL) == ONWARD_OK
+    int file = copy_path(&lane->partner->place, &head.id, path, NULL) == ONWARD_OK
                    ? open(path, O_RDONLY | O_CLOEXEC)
                    : -1;
     if (file < 0)
@@ -135,9 +137,27 @@ static bool send_copy(struct partner *partner, const struct partner_order *order
     head.bytes = fstat(file, &status) == 0 ? (uint64_t)status.st_size : 0;
     bool is_done = head.bytes > 0;
     for (uint32_t i = 0; i < order->to_count && is_done; i++)
-        is_done = deliver(partner, order, i, &head, file);
+        is_done = deliver(lane, order, i, &head, file);
     close(file);
     return is_done;
+}
+
+struct sending {
+    struct partner *partner;
+    const struct partner_order *order;
+    _Atomic uint32_t next; /* of the order's shards */
+};
+
+static int send_in_lane(void *context, uint32_t lane, struct error *error)
+{
+    struct sending *sending = context;
+    const struct partner_order *order = sending->order;
+    for (uint32_t i; (i = sending->next++) < order->shards.count;)
+        if (!send_copy(&sending->partner->lanes[lane], order, order->shards.list[i]))
+            return error_set(error, ONWARD_ERR_IO,
+                             "the copy of step %lld could not be sent to another host",
+                             (long long)order->id.step);
+    return ONWARD_OK;
 }
 
 /* Waits for an order, and returns false once the partner has ended. The caller holds the mutex. */
@@ -162,7 +182,11 @@ void *partner_deliver(void *argument)
         struct partner_order order = partner->order;
         pthread_mutex_unlock(&partner->mutex);
         int64_t begin_ns = clock_ns();
-        bool is_done = send_copy(partner, &order);
+        struct sending sending = {.partner = partner, .order = &order};
+        struct error error;
+        bool is_done = background_for_each(background_count_threads(order.shards.count),
+                                           send_in_lane, &sending, &error) == ONWARD_OK;
+        partner->helpers_ns = background_helpers_ns();
         pthread_mutex_lock(&partner->mutex);
         if (partner->order.number != order.number)
             continue; /* the order was cancelled or replaced */
@@ -170,9 +194,7 @@ void *partner_deliver(void *argument)
         partner->transfer_ns = clock_ns() - begin_ns;
         partner->has_failed = !is_done;
         if (!is_done)
-            snprintf(partner->text, sizeof partner->text,
-                     "the copy of step %lld could not be sent to another host",
-                     (long long)order.id.step);
+            snprintf(partner->text, sizeof partner->text, "%.255s", error.text);
     }
     pthread_mutex_unlock(&partner->mutex);
     return NULL;

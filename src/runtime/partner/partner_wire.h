@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/background.h"
 #include "runtime/partner/partner.h"
 
 #define PARTNER_MAGIC "onwardP"
@@ -26,13 +27,29 @@ struct partner_head {
     uint64_t is_for_disk; /* 1: the receiver keeps the copy on its local disk */
 };
 
+struct partner_shards {
+    uint32_t list[PARTNER_MAX_SHARDS], count;
+};
+
 struct partner_order {
+    struct partner_shards shards;
     struct partner_address to[PARTNER_MAX_RECEIVERS];
     uint32_t to_count;
     struct copy_id id;
     int64_t drop_below;
     struct partner_turn turn;
     uint64_t number;
+};
+
+struct partner_lane {
+    struct partner *partner;
+    pthread_t receiver;
+    int send_fd, receive_fd; /* the connections, or -1; the partner's mutex guards them */
+    struct partner_route {
+        uint64_t token;
+        int index;                   /* of the address that this receiver has answered at */
+        double until_s;              /* Then the better addresses are tried again. */
+    } routes[PARTNER_MAX_RECEIVERS]; /* the sender's alone */
 };
 
 struct partner {
@@ -44,25 +61,22 @@ struct partner {
     int listen_fd;
     pthread_mutex_t placing; /* held while a received copy is renamed */
     atomic_bool ended;
-    pthread_t receiver, sender;
-    struct partner_route {
-        uint64_t token;
-        int index;                   /* of the address that this receiver has answered at */
-        double until_s;              /* Then the better addresses are tried again. */
-    } routes[PARTNER_MAX_RECEIVERS]; /* the sender's alone */
+    pthread_t sender; /* Its helpers serve the further lanes. */
+    _Atomic int64_t helpers_ns;
+    struct partner_lane lanes[BACKGROUND_MOST_THREADS];
+    uint32_t receiver_count;
+    struct partner_shards shards; /* count 0: only the shard of partner_send */
 
     pthread_mutex_t mutex; /* guards the fields below */
     pthread_cond_t changed;
     bool has_order, sends, has_failed;
     struct partner_order order; /* the newest order, which cancels older ones */
-    int fd;                     /* the sender's connection, or -1 */
-    int receive_fd;             /* the receiver's connection, or -1 */
     int64_t transfer_ns;
     char text[256];
 };
 
-/* The main functions of the two threads. */
-void *partner_receive(void *partner);
+/* The main functions of the threads. */
+void *partner_receive(void *lane);
 void *partner_deliver(void *partner);
 
 /* An incoming connection, whose bytes are untrusted. */

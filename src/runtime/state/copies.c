@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/idle.h"
 #include "core/cadence.h"
@@ -66,8 +65,9 @@ static bool is_done_with(void *context, const struct saved_file *file)
         return false;
     if (id->is_partner)
         return id->step < copies->flight.sent_step;
-    return id->shard == (uint32_t)ow->role.rank && id->step != copies->whole_step &&
-           id->step != copies->flight.sent_step && id->step != copies->flight.step;
+    return served_worker(&ow->served, id->shard) == ow->role.rank &&
+           id->step != copies->whole_step && id->step != copies->flight.sent_step &&
+           id->step != copies->flight.step;
 }
 
 struct making_room {
@@ -167,13 +167,14 @@ static const int64_t NO_ROOM_COST_NS = 10000000;
  * not stopped by then may be in the next step, waiting for this one. */
 static const int64_t HOLD_NS = 500000000, MAX_MORE_HOLD_NS = 5000000000;
 
-static struct copy_id own_id(const struct onward *ow, int64_t step)
+static struct copy_id own_id(const struct onward *ow, uint32_t part)
 {
+    const struct own_shard shard = own_state_shard(ow, part);
     return (struct copy_id){.incarnation = ow->run.incarnation,
                             .epoch = ow->role.epoch,
-                            .step = step,
-                            .shard = (uint32_t)ow->role.rank,
-                            .shard_count = (uint32_t)ow->role.size};
+                            .step = ow->complete_step,
+                            .shard = shard.index,
+                            .shard_count = shard.count};
 }
 
 static void plan_next(struct onward *ow)
@@ -275,11 +276,9 @@ static int64_t cost_of_copy_ns(const struct onward *ow, int64_t write_ns)
     return own_state_is_used(ow) ? 2 * (own_state_filling_ns(ow) + write_ns) : write_ns;
 }
 
-static int64_t thread_ns(void)
+static int64_t threads_ns(void)
 {
-    struct timespec used = {0};
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return (int64_t)used.tv_sec * 1000000000 + used.tv_nsec;
+    return background_own_ns() + background_helpers_ns();
 }
 
 /* A script waits only for its snapshot. The transfer's costs are those of the copy before. */
@@ -290,40 +289,50 @@ static void measure_costs(struct onward *ow, int64_t write_ns)
     const struct copies_clocks before = copies->clocks,
                                now = {clock_ns(), idle_ns(atomic_load(&ow->marks.now.program)),
                                       partner_processor_ns(partner)};
-    double core_ns =
-        (double)(now.wall_ns - before.wall_ns) * seats_count_workers(&ow->seats, ow->host);
+    double core_ns = (double)(now.wall_ns - before.wall_ns) * own_state_ranks_on_host(ow);
+    uint32_t threads = background_count_threads(own_state_shard_count(ow));
     copies->clocks = now;
     copies->costs = (struct cadence_costs){
         .standstill_ns = own_state_filling_ns(ow),
-        .processor_ns = write_ns + now.partner_ns - before.partner_ns,
+        .processor_ns = (write_ns + now.partner_ns - before.partner_ns) / threads,
         .transfer_ns = flight_is_needless(&copies->flight) ? 0 : partner_transfer_ns(partner),
         .idle_cores = before.wall_ns > 0 ? (double)(now.idle_ns - before.idle_ns) / core_ns : 0};
 }
 
-static int store_copy(struct onward *ow, struct error *error)
+struct storing {
+    const struct onward *ow;
+    _Atomic uint64_t bytes;
+};
+
+static int store_copy(void *context, uint32_t part, struct error *error)
 {
-    const struct own_loan *loan = own_state_loan(ow);
+    struct storing *storing = context;
+    const struct onward *ow = storing->ow;
+    const struct own_shard shard = own_state_shard(ow, part);
     struct saved_place place = handle_place(ow);
-    struct copy_id id = own_id(ow, ow->complete_step);
-    uint64_t *bytes = &ow->state->copies.bytes;
-    int code = loan && loan->file.path && !loan->is_shard
-                   ? copy_adopt(&place, &id, ow->arrays, &loan->file, bytes, error)
+    struct copy_id id = own_id(ow, part);
+    uint64_t bytes = 0;
+    int code = shard.loan && shard.loan->file.path && !shard.loan->is_shard
+                   ? copy_adopt(&place, &id, shard.arrays, &shard.loan->file, &bytes, error)
                    : ONWARD_ERR_ARGUMENT;
-    if (code != ONWARD_ERR_ARGUMENT)
-        return code;
-    return copy_has_room(&place, shards_copy_bytes(ow))
-               ? copy_write(&place, &id, ow->arrays, ow->array_count, bytes, error)
-               : ONWARD_ERR_NO_SPACE;
+    if (code == ONWARD_ERR_ARGUMENT)
+        code = copy_has_room(&place, shards_copy_bytes(ow))
+                   ? copy_write(&place, &id, shard.arrays, ow->array_count, &bytes, error)
+                   : ONWARD_ERR_NO_SPACE;
+    storing->bytes += bytes;
+    return code;
 }
 
 static void write_copy(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
     struct error error = {0};
-    int64_t begin_ns = clock_ns(), used_ns = thread_ns();
-    int code = store_copy(ow, &error);
+    int64_t begin_ns = clock_ns(), used_ns = threads_ns();
+    struct storing storing = {.ow = ow};
+    int code = own_state_for_each(ow, store_copy, &storing, &error);
+    copies->bytes = storing.bytes;
     if (own_state_loan(ow))
-        measure_costs(ow, thread_ns() - used_ns);
+        measure_costs(ow, threads_ns() - used_ns);
     if (code != ONWARD_ERR_NO_SPACE)
         copies->cost_ns = cost_of_copy_ns(ow, clock_ns() - begin_ns);
     else if (copies->cost_ns < NO_ROOM_COST_NS)
@@ -409,7 +418,7 @@ static bool judge(struct onward *ow, const struct cadence_sample *sample)
 static void write_set(struct onward *ow, struct copies_agreement *agreed)
 {
     struct copies *copies = &ow->state->copies;
-    const struct copy_id id = own_id(ow, ow->complete_step);
+    const struct copy_id id = own_id(ow, 0);
     copies_make_room(ow, agreed);
     copies->interval = agreed->interval;
     write_copy(ow);
@@ -546,7 +555,7 @@ static void write_ordered(struct onward *ow, struct message *told)
 {
     struct copies *copies = &ow->state->copies;
     struct saved_place place = handle_place(ow);
-    struct copy_id id = own_id(ow, ow->complete_step);
+    struct copy_id id = own_id(ow, 0);
     struct error error = {0};
     int64_t begin_ns = clock_ns();
     told->code = shards_any(ow) && copies->whole_step != ow->complete_step

@@ -52,7 +52,7 @@ struct copies {
     struct cadence_costs costs; /* these two in place of cost_ns, for a lent state */
     struct copies_clocks clocks;
     bool is_off;        /* the hosts have no room for copies */
-    uint64_t bytes;     /* of one copy */
+    uint64_t bytes;     /* of this worker's copies in one set */
     int64_t saved_step; /* step of the newest commit that this worker knows of; or -1 */
     struct flight flight;
     struct cadence cadence;

@@ -21,7 +21,7 @@ struct piece {
     uint32_t index, wanted;  /* the array, and the receiver's slab of it */
     struct onward_slab slab; /* The bytes are its overlap with that slab, as slab_walk orders it. */
     struct {
-        uint64_t length, offset;
+        uint64_t rank, length, offset;
     } ragged; /* instead, for a ragged part */
     char bytes[];
 };
@@ -41,7 +41,6 @@ struct bringing {
     char *dense; /* a piece as stored */
     struct piece *outgoing;
     struct transport_inbox inbox;
-    char *ragged_data;  /* NULL: the part is empty, or has found no memory */
     uint64_t awaited;   /* elements still to come from other hosts; a ragged part counts as one */
     uint64_t found;     /* elements that this member got, of all shards and arrays */
     uint32_t failed;    /* copies that could not be used */
@@ -354,20 +353,27 @@ static uint64_t measure_near(struct bringing *bringing)
     return 0;
 }
 
-/* A script reads its state from the copy itself, which takes no further memory. Returns false if
- * the part has to be read, which also reports whatever has gone wrong here. */
-static bool map_near(struct bringing *bringing, uint64_t length)
+/* A script reads its state from the copy itself, which takes no further memory. After a failure
+ * the part is read instead, which also reports whatever has gone wrong here. */
+static int map_near(void *context, uint32_t index, struct error *error)
 {
+    const struct bringing *bringing = context;
+    const struct copies_plan *plan = bringing->plan;
     struct onward *ow = bringing->ow;
-    struct error error = {0};
-    uint64_t offset = 0;
+    struct saved_place place = handle_place(ow);
+    struct copy_source *source = NULL;
+    struct copy_id id = plan->state;
+    uint64_t length = 0, offset = 0;
     int fd = -1;
-    if (copy_locate(bringing->source, ow->arrays, length, &fd, &offset, &error) != ONWARD_OK ||
-        offset % sizeof(uint64_t) != 0 ||
-        own_state_map(ow, fd, offset, length, &error) != ONWARD_OK)
-        return false;
-    bringing->found = length;
-    return true;
+    id.shard = own_state_shard(ow, index).index;
+    if (shares_host(plan, plan->rank, plan->holders[id.shard]) &&
+        copy_open(&place, &id, 1, &source, error) == ONWARD_OK &&
+        copy_measure(source, ow->arrays, &length, error) == ONWARD_OK && length > 0 &&
+        copy_locate(source, ow->arrays, length, &fd, &offset, error) == ONWARD_OK &&
+        offset % sizeof(uint64_t) == 0)
+        own_state_map(own_state_find(ow, id.shard), fd, offset, length, error);
+    copy_close(source);
+    return ONWARD_OK;
 }
 
 static uint64_t ragged_piece_bytes(uint64_t length, uint64_t offset)
@@ -393,7 +399,7 @@ static int send_ragged(struct bringing *bringing, int receiver)
     int code = ONWARD_OK;
     for (uint64_t offset = 0; (offset == 0 || offset < length) && code == ONWARD_OK;
          offset += PIECE_BYTES) {
-        *bringing->outgoing = (struct piece){.ragged = {length, offset}};
+        *bringing->outgoing = (struct piece){.ragged = {bringing->id.shard, length, offset}};
         if (length > 0)
             read_ragged(bringing, length, offset, bringing->outgoing->bytes);
         code = put_outgoing(bringing, receiver, ragged_piece_bytes(length, offset));
@@ -401,15 +407,11 @@ static int send_ragged(struct bringing *bringing, int receiver)
     return code;
 }
 
-static void allocate_ragged(struct bringing *bringing, uint64_t length)
+/* A length of 0 stands for a copy that could not be used, which its reader reports. */
+static void allocate_ragged(struct bringing *bringing, struct own_part *part, uint64_t length)
 {
-    struct onward *ow = bringing->ow;
-    uint32_t ranks_on_host = seats_count_workers(bringing->plan->seats, ow->host);
-    if (length > 0 &&
-        !(bringing->ragged_data = own_state_expect(ow, length, ranks_on_host, &bringing->error)))
+    if (length > 0 && own_state_expect(bringing->ow, part, length, &bringing->error) != ONWARD_OK)
         bringing->error.code = ONWARD_ERR_INPUT; /* A further pass would lack the memory too. */
-    /* The reader reports a copy that it could not use. */
-    bringing->found = shards_incoming_elements(ow, 0);
 }
 
 static int take_piece(void *context)
@@ -419,10 +421,13 @@ static int take_piece(void *context)
     if (!bringing->ow->arrays[piece->index].is_ragged)
         return take_overlap(bringing, piece);
     uint64_t length = piece->ragged.length, offset = piece->ragged.offset;
+    struct own_part *part = own_state_find(bringing->ow, (uint32_t)piece->ragged.rank);
+    if (!part)
+        return ONWARD_ERR_LOST;
     if (offset == 0)
-        allocate_ragged(bringing, length);
-    if (bringing->ragged_data)
-        memcpy(bringing->ragged_data + offset, piece->bytes, ragged_piece_bytes(length, offset));
+        allocate_ragged(bringing, part, length);
+    if (part->incoming)
+        memcpy((char *)part->incoming + offset, piece->bytes, ragged_piece_bytes(length, offset));
     bringing->awaited -= length - offset <= PIECE_BYTES;
     return ONWARD_OK;
 }
@@ -430,31 +435,37 @@ static int take_piece(void *context)
 static int await_ragged(struct bringing *bringing)
 {
     const struct copies_plan *plan = bringing->plan;
-    if (plan->state.shard_count != plan->size)
+    const struct served_ranks *served = &bringing->ow->served;
+    if (plan->state.shard_count != served_total(served, plan->size))
         return error_set(&bringing->ow->error, ONWARD_ERR_INPUT,
                          "the local copies are of %u ranks, expected %u", plan->state.shard_count,
-                         plan->size);
-    bringing->awaited += plan->lineup_rank == (int)bringing->id.shard && !bringing->is_near;
+                         served_total(served, plan->size));
+    bringing->awaited +=
+        plan->lineup_rank == served_worker(served, bringing->id.shard) && !bringing->is_near;
     return ONWARD_OK;
 }
 
-/* A rank's own state goes to that rank as it is. */
+/* A rank's own state goes to that rank's worker as it is. */
 static int bring_ragged(struct bringing *bringing)
 {
     const struct copies_plan *plan = bringing->plan;
-    if (!bringing->is_near)
+    if (bringing->holder != plan->rank)
         return ONWARD_OK;
-    int receiver = (int)(seats_of_rank(plan->seats, (int)bringing->id.shard) - plan->seats->list);
-    if (bringing->holder == plan->rank && !shares_host(plan, plan->rank, receiver))
-        return send_ragged(bringing, receiver);
-    if (receiver != plan->rank)
+    int32_t worker = served_worker(&bringing->ow->served, bringing->id.shard);
+    int receiver = (int)(seats_of_rank(plan->seats, worker) - plan->seats->list);
+    return shares_host(plan, plan->rank, receiver) ? ONWARD_OK : send_ragged(bringing, receiver);
+}
+
+static int read_unmapped(struct bringing *bringing)
+{
+    struct own_part *part =
+        bringing->is_near ? own_state_find(bringing->ow, bringing->id.shard) : NULL;
+    if (!part || part->incoming)
         return ONWARD_OK;
     uint64_t length = measure_near(bringing);
-    if (length > 0 && own_state_loan(bringing->ow) && map_near(bringing, length))
-        return ONWARD_OK;
-    allocate_ragged(bringing, length);
-    for (uint64_t offset = 0; bringing->ragged_data && offset < length; offset += PIECE_BYTES)
-        read_ragged(bringing, length, offset, bringing->ragged_data + offset);
+    allocate_ragged(bringing, part, length);
+    for (uint64_t offset = 0; part->incoming && offset < length; offset += PIECE_BYTES)
+        read_ragged(bringing, length, offset, (char *)part->incoming + offset);
     return ONWARD_OK;
 }
 
@@ -495,6 +506,10 @@ static int bring_shards(struct bringing *bringing, struct array_part *scratch)
     int code = walk_shards(bringing, scratch, await_part, await_ragged);
     if (code == ONWARD_OK)
         code = walk_shards(bringing, scratch, bring_part, bring_ragged);
+    if (code == ONWARD_OK && own_state_loan(bringing->ow))
+        code = own_state_for_each(bringing->ow, map_near, bringing, &(struct error){0});
+    if (code == ONWARD_OK && own_state_is_used(bringing->ow))
+        code = walk_shards(bringing, scratch, bring_part, read_unmapped);
     while (code == ONWARD_OK && bringing->awaited > 0)
         code = transport_take(bringing->ow->transport, &bringing->inbox);
     transport_close_inbox(bringing->ow->transport, &bringing->inbox);
@@ -516,7 +531,8 @@ static int judge(struct onward *ow, const struct bringing *bringing)
                          first->text);
     if (first->code != ONWARD_OK)
         return error_set(&ow->error, first->code, "%s", first->text);
-    if (bringing->plan->lineup_rank >= 0 && bringing->found != expected_elements(ow))
+    if (bringing->plan->lineup_rank >= 0 && !own_state_is_used(ow) &&
+        bringing->found != expected_elements(ow))
         return error_set(&ow->error, ONWARD_ERR_INPUT,
                          "local copies of step %lld: the parts that the program describes for %u "
                          "workers lack elements; %s",

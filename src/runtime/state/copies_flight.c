@@ -91,6 +91,17 @@ struct partner *flight_partner(const struct onward *ow)
     return ow->state->copies.flight.partner;
 }
 
+/* Each sender may have several copies under way, which can all be ahead of another one. */
+static void name_shards(struct onward *ow)
+{
+    struct flight *flight = &ow->state->copies.flight;
+    uint32_t shards[PARTNER_MAX_SHARDS], count = own_state_shard_count(ow);
+    for (uint32_t i = 0; i < count; i++)
+        shards[i] = own_state_shard(ow, i).index;
+    partner_name_shards(flight->partner, shards, count);
+    flight->turn = (flight->turn + 1) * BACKGROUND_MOST_THREADS;
+}
+
 void flight_opened(struct onward *ow)
 {
     struct partner *partner = ow->state->copies.flight.partner;
@@ -99,6 +110,8 @@ void flight_opened(struct onward *ow)
         partner_cancel(partner);
     if (ow->role.rank >= 0 && shards_any(ow))
         choose_partners(ow);
+    if (ow->state->copies.flight.has_partner && ow->served.rank_count > 0)
+        name_shards(ow);
 }
 
 void flight_direct(struct onward *ow, enum storage_tier tier)

@@ -52,6 +52,67 @@ bool own_state_is_used(const struct onward *ow)
     return ow->arrays[0].is_ragged;
 }
 
+int own_state_lay_out(struct onward *ow, const struct seats *seats, int32_t worker)
+{
+    struct own_state *own = &ow->state->own;
+    if (!own_state_is_used(ow))
+        return ONWARD_OK;
+    own_state_release(ow);
+    if (!(own->parts = calloc(served_count(&ow->served, worker) + 1, sizeof *own->parts)))
+        return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory for the ranks' states");
+    for (int32_t rank = -1; (rank = served_next(&ow->served, worker, rank)) >= 0;)
+        own->parts[own->part_count++].rank = (uint32_t)rank;
+    for (const struct seat *seat = seats->list; seat < seats->list + seats->count; seat++)
+        if (!strcmp(seat->host, ow->host))
+            own->ranks_on_host += served_count(&ow->served, seat->rank);
+    return ONWARD_OK;
+}
+
+void own_state_release(struct onward *ow)
+{
+    struct own_state *own = &ow->state->own;
+    own_state_drop_restored(ow);
+    free(own->parts);
+    own->parts = NULL;
+    own->part_count = own->ranks_on_host = 0;
+}
+
+uint32_t own_state_ranks_on_host(const struct onward *ow)
+{
+    return ow->state->own.ranks_on_host;
+}
+
+static uint32_t count_ranks(const struct onward *ow)
+{
+    return served_total(&ow->served, (uint32_t)ow->options.fixed_ranks);
+}
+
+uint32_t own_state_shard_count(const struct onward *ow)
+{
+    return own_state_is_used(ow) ? ow->state->own.part_count : 1;
+}
+
+struct own_shard own_state_shard(const struct onward *ow, uint32_t part)
+{
+    if (!own_state_loan(ow))
+        return (struct own_shard){(uint32_t)ow->role.rank, (uint32_t)ow->role.size, ow->arrays,
+                                  NULL};
+    const struct own_part *own = &ow->state->own.parts[part];
+    return (struct own_shard){own->rank, count_ranks(ow), &own->array, &own->loan};
+}
+
+int own_state_for_each(const struct onward *ow, background_job *job, void *context,
+                       struct error *error)
+{
+    uint32_t count = own_state_shard_count(ow);
+    if (count > 1 && checkpoint_may_thread())
+        return background_for_each(count, job, context, error);
+    int code = ONWARD_OK;
+    for (uint32_t i = 0; i < count && code == ONWARD_OK; i++)
+        code = job(context, i, error);
+    return code;
+}
+
 bool own_state_is_gone(const struct onward *ow)
 {
     return own_state_is_used(ow) && ow->complete_step >= ow->options.step_count;
@@ -98,26 +159,29 @@ static struct array_part *held(const struct onward *ow)
 
 const void *own_state_restored(struct onward *ow, uint64_t *size)
 {
-    const struct own_file *file = &ow->state->own.restored;
     *size = held(ow)->elements;
-    if (epoch_action(ow)->source == SOURCE_FRESH)
-        return NULL;
-    return file->base ? file->base + file->offset : held(ow)->data;
+    return epoch_action(ow)->source == SOURCE_FRESH ? NULL : held(ow)->data;
 }
 
-const struct own_file *own_state_restored_file(const struct onward *ow)
+const struct own_file *own_state_restored_file(const struct onward *ow, uint32_t part)
 {
-    return &ow->state->own.restored;
+    return &ow->state->own.parts[part].restored;
 }
 
-void own_state_drop_restored(struct onward *ow)
+static void drop_restored(struct own_part *part)
 {
-    struct own_file *file = &ow->state->own.restored;
+    struct own_file *file = &part->restored;
     if (!file->base)
         return;
     munmap(file->base, file->offset + file->size);
     close(file->fd);
-    file->base = NULL;
+    part->incoming = file->base = NULL;
+}
+
+void own_state_drop_restored(struct onward *ow)
+{
+    for (uint32_t i = 0; i < ow->state->own.part_count; i++)
+        drop_restored(&ow->state->own.parts[i]);
 }
 
 static int lack_memory(uint64_t size, struct error *error)
@@ -169,24 +233,34 @@ static void describe(struct onward *ow, void *bytes, int64_t filling_ns)
     ow->state->own.filling_ns = filling_ns;
 }
 
-void own_state_lend(struct onward *ow, const struct own_loan *loan)
+/* The task's array describes the largest part, by which the time limits of transfers go. */
+void own_state_lend(struct onward *ow, uint32_t part, const struct own_loan *loan)
 {
-    ow->state->own.loan = *loan;
-    ow->arrays[0].is_lent = loan->is_large;
-    held(ow)->elements = loan->size;
-    describe(ow, loan->bytes, loan->filling_ns);
+    struct own_part *own = &ow->state->own.parts[part];
+    ow->state->own.loan = own->loan = *loan;
+    if (part == 0 || loan->size > held(ow)->elements) {
+        held(ow)->elements = loan->size;
+        describe(ow, loan->bytes, loan->filling_ns);
+    }
+    own->slab = slab_whole(1, &loan->size);
+    own->array = ow->arrays[0];
+    own->array.data = loan->bytes;
+    own->array.dims[0] = loan->size;
+    own->array.slabs = &own->slab;
+    own->array.is_lent = loan->is_large;
 }
 
 void own_state_end(struct onward *ow)
 {
-    const struct own_file *file = &ow->state->own.restored;
-    if (file->base)
-        own_state_lend(ow, &(struct own_loan){.bytes = file->base + file->offset,
-                                              .size = file->size,
-                                              .filled_ns = clock_ns(),
-                                              .is_large = true});
-    else
-        describe(ow, held(ow)->data, clock_ns() - ow->state->own.begin_ns);
+    const struct own_state *own = &ow->state->own;
+    if (!own->is_lent)
+        describe(ow, held(ow)->data, clock_ns() - own->begin_ns);
+    for (uint32_t i = 0; i < own->part_count && own->parts[i].restored.base; i++)
+        own_state_lend(ow, i,
+                       &(struct own_loan){.bytes = own->parts[i].incoming,
+                                          .size = own->parts[i].restored.size,
+                                          .filled_ns = clock_ns(),
+                                          .is_large = true});
 }
 
 void own_state_pass(struct onward *ow)
@@ -204,66 +278,79 @@ int64_t own_state_filling_ns(const struct onward *ow)
     return ow->state->own.filling_ns;
 }
 
-/* Takes over `fd`, which is -1 after an error. */
-static void *map(struct onward *ow, int fd, uint64_t offset, uint64_t size, int protection,
-                 struct error *error)
+struct own_part *own_state_find(const struct onward *ow, uint32_t rank)
 {
-    char *base = fd < 0 ? MAP_FAILED : mmap(NULL, offset + size, protection, MAP_SHARED, fd, 0);
+    for (uint32_t i = 0; i < ow->state->own.part_count; i++)
+        if (ow->state->own.parts[i].rank == rank)
+            return &ow->state->own.parts[i];
+    return NULL;
+}
+
+/* Takes over `fd`. */
+static int map(struct own_part *part, int fd, uint64_t offset, uint64_t size, int protection,
+               struct error *error)
+{
+    char *base = mmap(NULL, offset + size, protection, MAP_SHARED, fd, 0);
     if (base == MAP_FAILED) {
-        if (fd >= 0)
-            close(fd);
-        if (fd >= 0 || protection == PROT_READ)
-            lack_memory(size, error);
-        return NULL;
+        close(fd);
+        return lack_memory(size, error);
     }
-    ow->state->own.restored = (struct own_file){fd, base, offset, size};
-    ow->state->protected[0].incoming->elements = size;
-    return base + offset;
+    part->restored = (struct own_file){fd, base, offset, size};
+    part->incoming = base + offset;
+    return ONWARD_OK;
 }
 
-int own_state_map(struct onward *ow, int fd, uint64_t offset, uint64_t size, struct error *error)
+int own_state_map(struct own_part *part, int fd, uint64_t offset, uint64_t size,
+                  struct error *error)
 {
-    own_state_drop_restored(ow);
-    return map(ow, fcntl(fd, F_DUPFD_CLOEXEC, 0), offset, size, PROT_READ, error)
-               ? ONWARD_OK
-               : ONWARD_ERR_MEMORY;
+    int own_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    drop_restored(part);
+    return own_fd < 0 ? lack_memory(size, error)
+                      : map(part, own_fd, offset, size, PROT_READ, error);
 }
 
-void *own_state_expect(struct onward *ow, uint64_t size, uint32_t ranks_on_host,
-                       struct error *error)
+int own_state_expect(struct onward *ow, struct own_part *part, uint64_t size, struct error *error)
 {
-    struct array_part *part = ow->state->protected[0].incoming;
-    if (own_state_loan(ow)) {
-        own_state_drop_restored(ow);
-        return map(ow, host_room_open_scratch(ow, size, size * ranks_on_host, error), 0, size,
-                   PROT_READ | PROT_WRITE, error);
+    const struct own_state *own = &ow->state->own;
+    struct array_part *buffer = ow->state->protected[0].incoming;
+    if (own->is_lent) {
+        drop_restored(part);
+        int fd = host_room_open_scratch(ow, size, size * own->ranks_on_host, error);
+        return fd < 0 ? ONWARD_ERR_MEMORY : map(part, fd, 0, size, PROT_READ | PROT_WRITE, error);
     }
-    void *data = pages_allocate(size);
-    if (!data) {
-        lack_memory(size, error);
-        return NULL;
-    }
-    free(part->data);
-    part->data = data;
-    part->elements = size;
-    return part->data;
+    if (!(part->incoming = pages_allocate(size)))
+        return lack_memory(size, error);
+    free(buffer->data);
+    buffer->data = part->incoming;
+    buffer->elements = size;
+    return ONWARD_OK;
 }
 
-int own_state_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank,
-                              uint32_t ranks_on_host)
+struct reading {
+    struct onward *ow;
+    struct checkpoint_ragged *stored;
+};
+
+static int read_part(void *context, uint32_t index, struct error *error)
 {
-    struct checkpoint_array array = ow->arrays[0];
-    struct onward_slab slab;
-    int code = checkpoint_find_ragged(ow->run.path, step, rank, (uint32_t)ow->options.fixed_ranks,
-                                      array.dims, &slab, &ow->error);
-    if (code != ONWARD_OK)
-        return code;
-    array.slabs = &slab;
-    array.slab_count = 1;
-    array.data =
-        own_state_expect(ow, slab_elements(&slab, 1, array.dims), ranks_on_host, &ow->error);
-    return array.data ? checkpoint_read(ow->run.path, step, &array, 1, &ow->error)
-                      : ONWARD_ERR_MEMORY;
+    const struct reading *reading = context;
+    struct own_part *part = &reading->ow->state->own.parts[index];
+    int code = own_state_expect(reading->ow, part,
+                                checkpoint_ragged_length(reading->stored, part->rank), error);
+    return code == ONWARD_OK
+               ? checkpoint_read_ragged(reading->stored, part->rank, part->incoming, error)
+               : code;
+}
+
+int own_state_read_checkpoint(struct onward *ow, int64_t step)
+{
+    struct reading reading = {ow, NULL};
+    int code = checkpoint_open_ragged(ow->run.path, step, ow->arrays, count_ranks(ow),
+                                      &reading.stored, &ow->error);
+    if (code == ONWARD_OK)
+        code = own_state_for_each(ow, read_part, &reading, &ow->error);
+    checkpoint_close_ragged(reading.stored);
+    return code;
 }
 
 static uint64_t newest_checkpoint_bytes(const struct onward *ow)
@@ -296,6 +383,5 @@ uint64_t own_state_stored_bytes(const struct onward *ow)
 {
     if (!own_state_is_used(ow))
         return 0;
-    return ow->dedicated ? newest_checkpoint_bytes(ow)
-                         : largest_copy_bytes(ow) * (uint64_t)ow->options.fixed_ranks;
+    return ow->dedicated ? newest_checkpoint_bytes(ow) : largest_copy_bytes(ow) * count_ranks(ow);
 }

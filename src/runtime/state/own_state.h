@@ -3,10 +3,13 @@
  * The state is the task's only array: bytes, sharded and ragged (checkpoint_ragged.h). Copies and
  * checkpoints treat it as any shard. A step does not keep the part up to date. Instead onward_next
  * returns OWN_STATE_WANTED when a copy or checkpoint is due; the caller fills the part, and calls
- * onward_next again. The lineup never changes after the first. */
+ * onward_next again. The lineup never changes after the first.
+ *
+ * A worker has one *part* for each rank that it serves (served.h), in the order of those ranks. */
 #ifndef RUNTIME_OWN_STATE_H
 #define RUNTIME_OWN_STATE_H
 
+#include "base/background.h"
 #include "runtime/member/handle.h"
 #include "store/io/image_place.h"
 
@@ -32,6 +35,22 @@ struct own_file {
     uint64_t offset, size;
 };
 
+struct own_part {
+    uint32_t rank;
+    struct own_loan loan;
+    struct checkpoint_array array; /* describes the loan */
+    struct onward_slab slab;
+    struct own_file restored;
+    void *incoming; /* the bytes that a restore brings; NULL: none so far */
+};
+
+/* One of the shards that this worker writes for a copy or checkpoint, in a task of any kind. */
+struct own_shard {
+    uint32_t index, count;
+    const struct checkpoint_array *arrays;
+    const struct own_loan *loan; /* NULL unless the state is lent */
+};
+
 /* own_state.c alone knows the fields. */
 struct own_state {
     int64_t step;        /* whose state the part holds; -1: none */
@@ -40,8 +59,9 @@ struct own_state {
     bool is_lent;                /* the caller owns the bytes; see own_state_declare_lent */
     int64_t passed_step;         /* the step whose state the caller cannot give; -1: none */
     int64_t refused_incarnation; /* copies of this incarnation and earlier ones are not restored */
-    struct own_loan loan;
-    struct own_file restored;
+    struct own_loan loan;        /* the newest */
+    struct own_part *parts;
+    uint32_t part_count, ranks_on_host;
 };
 
 int own_state_declare(struct onward *ow);
@@ -50,6 +70,18 @@ int own_state_declare(struct onward *ow);
  * or own_state_pass, and all workers must answer alike. */
 int own_state_declare_lent(struct onward *ow, int64_t refused_incarnation);
 bool own_state_is_used(const struct onward *ow);
+/* Makes the parts of that worker of a new lineup, without any bytes. Errors: MEMORY. */
+int own_state_lay_out(struct onward *ow, const struct seats *seats, int32_t worker);
+void own_state_release(struct onward *ow);
+uint32_t own_state_ranks_on_host(const struct onward *ow);
+
+/* A worker without such a state has one shard. */
+uint32_t own_state_shard_count(const struct onward *ow);
+struct own_shard own_state_shard(const struct onward *ow, uint32_t part);
+/* Calls `job` for each shard, in several threads if HDF5 allows that. */
+int own_state_for_each(const struct onward *ow, background_job *job, void *context,
+                       struct error *error);
+
 /* Returns whether onward_next has to ask for the state of complete_step. */
 bool own_state_is_wanted(const struct onward *ow, bool is_due);
 /* Returns whether nothing can be saved at complete_step. */
@@ -64,16 +96,16 @@ bool own_state_is_gone(const struct onward *ow);
 
 /* Returns the part that the first lineup has restored, or NULL if the task begins anew. */
 const void *own_state_restored(struct onward *ow, uint64_t *size);
-/* Returns the file with that part of a lent state. It is valid until own_state_drop_restored. */
-const struct own_file *own_state_restored_file(const struct onward *ow);
+/* The same for a lent state. The file is valid until own_state_drop_restored. */
+const struct own_file *own_state_restored_file(const struct onward *ow, uint32_t part);
 void own_state_drop_restored(struct onward *ow);
 
 /* These fill the part, with at least one byte. Errors: MEMORY. */
 void own_state_begin(struct onward *ow);
 int own_state_add(struct onward *ow, const void *bytes, uint64_t size);
 void own_state_end(struct onward *ow);
-/* The bytes must stay as they are until onward_next has returned ONWARD_STEP. */
-void own_state_lend(struct onward *ow, const struct own_loan *loan);
+/* Lend all parts, in order. The bytes must stay until onward_next has returned ONWARD_STEP. */
+void own_state_lend(struct onward *ow, uint32_t part, const struct own_loan *loan);
 /* A copy that is due follows the next step, and a checkpoint is ordered again. */
 void own_state_pass(struct onward *ow);
 /* Call this in a step of a lent state. The next onward_next then completes `step`, and the steps
@@ -82,13 +114,16 @@ void own_state_skip_to(struct onward *ow, int64_t step);
 /* Returns how long the newest filling took; 0 in a task without such a state. */
 int64_t own_state_filling_ns(const struct onward *ow);
 
-/* Returns the incoming part's buffer for so many bytes, or NULL with ONWARD_ERR_MEMORY. */
-void *own_state_expect(struct onward *ow, uint64_t size, uint32_t ranks_on_host,
-                       struct error *error);
+/* In a restore each part may have a thread of its own. */
+
+/* Returns the part of a rank, or NULL if another worker serves that rank. */
+struct own_part *own_state_find(const struct onward *ow, uint32_t rank);
+/* Gives the part an incoming buffer of so many bytes. Errors: MEMORY. */
+int own_state_expect(struct onward *ow, struct own_part *part, uint64_t size, struct error *error);
 /* Takes a lent state's incoming part from where it lies in a file. `fd` is only borrowed. */
-int own_state_map(struct onward *ow, int fd, uint64_t offset, uint64_t size, struct error *error);
-int own_state_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank,
-                              uint32_t ranks_on_host);
+int own_state_map(struct own_part *part, int fd, uint64_t offset, uint64_t size,
+                  struct error *error);
+int own_state_read_checkpoint(struct onward *ow, int64_t step);
 /* Estimates the size of all ranks' stored states, for the time limit of a restore. */
 uint64_t own_state_stored_bytes(const struct onward *ow);
 

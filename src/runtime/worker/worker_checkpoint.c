@@ -58,12 +58,30 @@ static bool tell_slabs(struct onward *ow, struct message *message)
     message->slab_count =
         ow->kept ? list_kept_slabs(ow, sent.slabs)
                  : shards_entries(ow, (uint32_t)ow->role.rank, message->slab_first, sent.slabs);
-    if (own_state_is_used(ow))
-        sent.slabs[0].slab = ow->worker->checkpoint.own_slab;
     message->kind = message->slab_count < SHARDS_ENTRIES_AT_ONCE ? MESSAGE_SHARD : MESSAGE_SLABS;
     sent.message = *message;
     return worker_send_bytes(ow, &sent,
                              sizeof sent.message + message->slab_count * sizeof *sent.slabs);
+}
+
+/* Sends the one message that ranks with their own states need. */
+static bool tell_ranks(struct onward *ow, struct message *message)
+{
+    static struct {
+        struct message message;
+        struct rank_shard ranks[JOB_STEP_MAX_MEMBER_RANKS];
+    } sent;
+    _Static_assert(sizeof sent <= TRANSPORT_MAX_MESSAGE_BYTES, "a member's ranks are a message");
+    _Static_assert((int)JOB_STEP_MAX_RANKS <= (int)CHECKPOINT_MAX_SHARDS, "each rank is a shard");
+    const struct worker_checkpoint *checkpoint = &ow->worker->checkpoint;
+    message->kind = MESSAGE_SHARD;
+    message->rank_count = own_state_shard_count(ow);
+    for (uint32_t i = 0; i < message->rank_count; i++)
+        sent.ranks[i] = (struct rank_shard){own_state_shard(ow, i).index,
+                                            checkpoint->own_lengths[i], checkpoint->shards[i]};
+    sent.message = *message;
+    return worker_send_bytes(ow, &sent,
+                             sizeof sent.message + message->rank_count * sizeof *sent.ranks);
 }
 
 /* Sends all hyperslabs. The last message tells the controller that the shard is written. */
@@ -71,8 +89,9 @@ static int tell_shard(struct onward *ow, struct message *message, struct error *
 {
     message->member = ow->member;
     message->epoch = ow->role.epoch;
+    message->shard = ow->worker->checkpoint.shards[0];
     do {
-        if (!tell_slabs(ow, message))
+        if (!(own_state_is_used(ow) ? tell_ranks : tell_slabs)(ow, message))
             return error_set(error, ONWARD_ERR_LIMIT, "too many messages are under way");
         message->slab_first += message->slab_count;
     } while (message->kind == MESSAGE_SLABS);
@@ -101,12 +120,11 @@ static void free_kept(struct onward *ow)
 
 void worker_checkpoint_release(struct onward *ow)
 {
-    struct checkpoint_shard shard;
     struct error error;
     if (!ow->worker->checkpoint.saving)
         return;
     saving_give_up(ow->worker->checkpoint.saving);
-    saving_end(ow->worker->checkpoint.saving, &shard, &error);
+    saving_end(ow->worker->checkpoint.saving, ow->worker->checkpoint.shards, &error);
     ow->worker->checkpoint.saving = NULL;
     ow->worker->checkpoint.saving_bytes = 0;
     free_kept(ow);
@@ -152,7 +170,7 @@ void worker_checkpoint_report(struct onward *ow)
     if (!ow->worker->checkpoint.saving || !saving_is_done(ow->worker->checkpoint.saving))
         return;
     struct message message = ow->worker->checkpoint.message;
-    int code = saving_end(ow->worker->checkpoint.saving, &message.shard, &error);
+    int code = saving_end(ow->worker->checkpoint.saving, ow->worker->checkpoint.shards, &error);
     ow->worker->checkpoint.saving = NULL;
     ow->worker->checkpoint.saving_bytes = 0;
     free_kept(ow);
@@ -161,20 +179,51 @@ void worker_checkpoint_report(struct onward *ow)
         tell_end(ow, &message, code, &error);
 }
 
-/* Starts saving in the background. Returns false if the copy or the thread cannot be made. */
-static bool begin_saving(struct onward *ow, const struct checkpoint_id *id,
-                         const struct checkpoint_array *arrays, uint32_t count)
+/* This worker's shards of one checkpoint. Each may have a thread of its own. */
+struct writing {
+    struct onward *ow;
+    struct checkpoint_id id;
+    const struct checkpoint_array *kept_arrays; /* NULL: the shards have their arrays */
+    uint32_t array_count;
+    struct checkpoint_staged *staged[JOB_STEP_MAX_MEMBER_RANKS];
+};
+
+static struct own_shard find_shard(const struct writing *writing, uint32_t part)
 {
-    struct checkpoint_staged *staged = NULL;
+    struct own_shard shard = own_state_shard(writing->ow, part);
+    shard.arrays = writing->kept_arrays ? writing->kept_arrays : shard.arrays;
+    return shard;
+}
+
+static int stage_shard(void *context, uint32_t part, struct error *error)
+{
+    struct writing *writing = context;
+    const struct own_shard shard = find_shard(writing, part);
+    if (shard.loan && shard.loan->is_shard) /* The file lies in the run directory already. */
+        return ONWARD_ERR_ARGUMENT;
+    return checkpoint_stage_shard(writing->ow->options.local_directory, &writing->id, shard.arrays,
+                                  writing->array_count, shard.index, shard.count,
+                                  &writing->staged[part], error);
+}
+
+/* Starts saving in the background. Returns false if a copy or the thread cannot be made. */
+static bool begin_saving(struct onward *ow, struct writing *writing)
+{
     struct error error;
-    if (checkpoint_stage_shard(ow->options.local_directory, id, arrays, count,
-                               (uint32_t)ow->role.rank, (uint32_t)ow->role.size, &staged,
-                               &error) != ONWARD_OK)
+    uint32_t count = own_state_shard_count(ow);
+    uint64_t bytes = 0;
+    if (own_state_for_each(ow, stage_shard, writing, &error) != ONWARD_OK) {
+        for (uint32_t i = 0; i < count; i++)
+            checkpoint_free_staged(writing->staged[i]);
         return false;
-    if (ow->complete_step >= ow->options.step_count) /* no step is left to slow down */
-        checkpoint_hurry_staged(staged);
-    uint64_t bytes = checkpoint_staged_bytes(staged);
-    if (saving_begin(ow->run.path, staged, &ow->worker->checkpoint.saving, &error) != ONWARD_OK)
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (ow->complete_step >= ow->options.step_count) /* no step is left to slow down */
+            checkpoint_hurry_staged(writing->staged[i]);
+        bytes += checkpoint_staged_bytes(writing->staged[i]);
+    }
+    if (saving_begin(ow->run.path, writing->staged, count, &ow->worker->checkpoint.saving,
+                     &error) != ONWARD_OK)
         return false;
     ow->worker->checkpoint.saving_bytes = bytes;
     return true;
@@ -193,26 +242,26 @@ static int make_kept_arrays(struct onward *ow, const struct shard_plan *plan,
     return code;
 }
 
-static int write_shard(struct onward *ow, const struct checkpoint_id *id,
-                       const struct checkpoint_array *arrays, uint32_t count,
-                       struct checkpoint_shard *shard, struct error *error)
+static int write_shard(void *context, uint32_t part, struct error *error)
 {
-    const struct own_loan *loan = own_state_loan(ow);
-    uint32_t rank = (uint32_t)ow->role.rank, size = (uint32_t)ow->role.size;
-    int code = loan && loan->is_shard
-                   ? checkpoint_adopt_shard(ow->run.path, id, arrays, &loan->file, rank, size,
-                                            shard, error)
+    const struct writing *writing = context;
+    const struct own_shard shard = find_shard(writing, part);
+    const char *run = writing->ow->run.path;
+    struct checkpoint_shard *written = &writing->ow->worker->checkpoint.shards[part];
+    int code = shard.loan && shard.loan->is_shard
+                   ? checkpoint_adopt_shard(run, &writing->id, shard.arrays, &shard.loan->file,
+                                            shard.index, shard.count, written, error)
                    : ONWARD_ERR_ARGUMENT;
     return code != ONWARD_ERR_ARGUMENT
                ? code
-               : checkpoint_write_shard(ow->run.path, id, arrays, count, rank, size, shard, error);
+               : checkpoint_write_shard(run, &writing->id, shard.arrays, writing->array_count,
+                                        shard.index, shard.count, written, error);
 }
 
 /* Saves this worker's shard of complete_step, in the background if possible. */
 static void take_checkpoint(struct onward *ow, struct message *message,
                             const struct shard_plan *plan)
 {
-    struct checkpoint_id id = handle_checkpoint_id(ow, ow->role.epoch, ow->complete_step);
     if (ow->worker->checkpoint.leaves && /* the restart may follow the commit at once */
         seats_is_first_of_host(&ow->seats, ow->host, ow->role.rank))
         slots_leave(ow);
@@ -224,17 +273,18 @@ static void take_checkpoint(struct onward *ow, struct message *message,
         tell_end(ow, message, error.code, &error);
         return;
     }
-    const struct checkpoint_array *arrays = ow->kept ? of_kept.arrays : ow->arrays;
-    uint32_t count = ow->kept ? of_kept.count : ow->array_count;
+    struct writing writing = {.ow = ow,
+                              .id = handle_checkpoint_id(ow, ow->role.epoch, ow->complete_step),
+                              .kept_arrays = ow->kept ? of_kept.arrays : NULL,
+                              .array_count = ow->kept ? of_kept.count : ow->array_count};
     if (ow->kept && ow->role.rank == 0)
-        worker_describe(ow, arrays, count);
-    if (own_state_is_used(ow))
-        ow->worker->checkpoint.own_slab = arrays[0].slabs[0];
+        worker_describe(ow, of_kept.arrays, of_kept.count);
+    for (uint32_t i = 0; own_state_is_used(ow) && i < own_state_shard_count(ow); i++)
+        ow->worker->checkpoint.own_lengths[i] = own_state_shard(ow, i).arrays->dims[0];
     worker_add_metrics(ow, message);
     message->state_sum = ow->kept ? of_kept.layout : verify_sum_of_state(ow);
     const struct own_loan *loan = own_state_loan(ow);
-    bool is_behind = !ow->worker->checkpoint.waits && !(loan && loan->is_shard) &&
-                     begin_saving(ow, &id, arrays, count);
+    bool is_behind = !ow->worker->checkpoint.waits && begin_saving(ow, &writing);
     fault_at_phase(ow, INJECT_PHASE_CHECKPOINT);
     if (is_behind) {
         message->cost_s = loan ? (double)loan->filling_ns / 1e9 : seconds_since(begin_ns);
@@ -243,7 +293,7 @@ static void take_checkpoint(struct onward *ow, struct message *message,
         ow->worker->checkpoint.message = *message;
         return;
     }
-    int code = write_shard(ow, &id, arrays, count, &message->shard, &error);
+    int code = own_state_for_each(ow, write_shard, &writing, &error);
     message->cost_s = message->took_s = seconds_since(begin_ns - (loan ? loan->filling_ns : 0));
     free_kept(ow);
     if (ow->worker->checkpoint.waits)

@@ -3,6 +3,7 @@
 #ifndef RUNTIME_WORKER_CHECKPOINT_H
 #define RUNTIME_WORKER_CHECKPOINT_H
 
+#include "base/job_step.h"
 #include "core/roll.h"
 #include "runtime/member/messages.h"
 
@@ -21,10 +22,11 @@ struct worker_checkpoint {
     struct saving *saving;  /* the shard being saved in the background; NULL: none */
     struct message message; /* sent to the controller when the saving ends */
     int64_t saving_begin_ns;
-    struct onward_slab
-        own_slab;          /* of a rank's own state in the shard; its size changes meanwhile */
-    uint64_t saving_bytes; /* size of the copy being saved */
-    struct checkpoint_array kept_shards; /* in the newest shard; no slabs if it had none */
+    struct checkpoint_shard shards[JOB_STEP_MAX_MEMBER_RANKS];
+    uint64_t
+        own_lengths[JOB_STEP_MAX_MEMBER_RANKS]; /* in the shards; the states change meanwhile */
+    uint64_t saving_bytes;                      /* size of the copy being saved */
+    struct checkpoint_array kept_shards;        /* in the newest shard; no slabs if it had none */
 };
 
 /* Stops the thread that saves a shard, and waits for it. Call this only at shutdown, when the

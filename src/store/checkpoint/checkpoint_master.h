@@ -23,4 +23,9 @@ int checkpoint_master_load(const char *run, int64_t step, struct checkpoint_mast
                            struct error *error);
 void checkpoint_master_clear(struct checkpoint_master *master);
 
+/* Does checkpoint_read with a master that is loaded already. */
+int checkpoint_read_by_master(const char *run, const struct checkpoint_master *master,
+                              const struct checkpoint_array *arrays, uint32_t array_count,
+                              struct error *error);
+
 #endif

@@ -11,9 +11,16 @@
 void checkpoint_join_ragged(struct checkpoint_array *arrays, uint32_t array_count,
                             struct checkpoint_slab *slabs, uint32_t slab_count);
 
-/* Finds the length of the checkpoint's only array, and the part of worker `rank` of `size`. Returns
- * ONWARD_ERR_INPUT if the checkpoint has other arrays or another number of shards. */
-int checkpoint_find_ragged(const char *run, int64_t step, uint32_t rank, uint32_t size,
-                           uint64_t *length, struct onward_slab *slab, struct error *error);
+/* A checkpoint whose only array is ragged. Its master is read once, for any number of parts. */
+struct checkpoint_ragged;
+
+/* `run` is borrowed. Returns ONWARD_ERR_INPUT if the checkpoint has other arrays, or not `size`
+ * shards. Close *stored after an error too. */
+int checkpoint_open_ragged(const char *run, int64_t step, const struct checkpoint_array *array,
+                           uint32_t size, struct checkpoint_ragged **stored, struct error *error);
+void checkpoint_close_ragged(struct checkpoint_ragged *stored);
+uint64_t checkpoint_ragged_length(const struct checkpoint_ragged *stored, uint32_t rank);
+int checkpoint_read_ragged(const struct checkpoint_ragged *stored, uint32_t rank, void *data,
+                           struct error *error);
 
 #endif

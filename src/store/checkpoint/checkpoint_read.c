@@ -268,6 +268,21 @@ static int read_shards(const char *run, const struct checkpoint_master *master,
     return code;
 }
 
+int checkpoint_read_by_master(const char *run, const struct checkpoint_master *master,
+                              const struct checkpoint_array *arrays, uint32_t array_count,
+                              struct error *error)
+{
+    H5_QUIET;
+    struct wanted *wanted = calloc((size_t)array_count + 1, sizeof *wanted);
+    if (!wanted)
+        return error_set(error, ONWARD_ERR_MEMORY, "out of memory to read a checkpoint");
+    int code = want_all(master, arrays, array_count, wanted, error);
+    if (code == ONWARD_OK)
+        code = read_shards(run, master, wanted, array_count, error);
+    free(wanted);
+    return code;
+}
+
 int checkpoint_read(const char *run, int64_t step, const struct checkpoint_array *arrays,
                     uint32_t array_count, struct error *error)
 {
@@ -276,14 +291,7 @@ int checkpoint_read(const char *run, int64_t step, const struct checkpoint_array
     int code = checkpoint_master_load(run, step, &master, error);
     if (code != ONWARD_OK)
         return code;
-    struct wanted *wanted = calloc((size_t)array_count + 1, sizeof *wanted);
-    if (!wanted)
-        code = error_set(error, ONWARD_ERR_MEMORY, "out of memory to read a checkpoint");
-    if (code == ONWARD_OK)
-        code = want_all(&master, arrays, array_count, wanted, error);
-    if (code == ONWARD_OK)
-        code = read_shards(run, &master, wanted, array_count, error);
-    free(wanted);
+    code = checkpoint_read_by_master(run, &master, arrays, array_count, error);
     checkpoint_master_clear(&master);
     return code;
 }

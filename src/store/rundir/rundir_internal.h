@@ -8,7 +8,7 @@
 #include "store/io/file.h"
 #include "store/rundir/rundir.h"
 
-enum { RUNDIR_FILE_LIMIT_BYTES = 1 << 23 }; /* far above the size of any valid file */
+enum { RUNDIR_FILE_LIMIT_BYTES = 1 << 25 }; /* twice a members.json with the most ranks */
 
 struct rundir {
     char path[PATH_MAX]; /* absolute, of DIR/TASK */

@@ -22,7 +22,7 @@ static enum report_verdict report(uint32_t rank, uint32_t count, uint32_t host, 
     return roll_call_take(&roll, &layout, &one);
 }
 
-/* `usable` has a 1 for each usable host. The result has the digit of each member's host. */
+/* `usable` has a 1 for each usable host. The result has the digit of each rank's host. */
 static const char *seat(const char *usable, bool chooses)
 {
     static char text[16];
@@ -32,7 +32,7 @@ static const char *seat(const char *usable, bool chooses)
         is_usable[i] = usable[i] == '1';
     bool is_crowded = chooses && !layout_choose_nodes(&layout, is_usable, hosts);
     struct words words = words_start(text, sizeof text);
-    uint32_t count = layout_seat_members(&layout, is_usable, hosts, is_crowded, seats);
+    uint32_t count = layout_place_ranks(&layout, is_usable, hosts, is_crowded, seats);
     for (uint32_t i = 0; i < count; i++)
         words_add(&words, "%u", seats[i]);
     words_add(&words, "%s", is_crowded ? " crowded" : "");
@@ -85,10 +85,39 @@ START_TEST(nobody_waits_for_a_rank_that_another_one_starts)
 }
 END_TEST
 
+START_TEST(a_host_has_one_member_as_long_as_that_can_serve_its_ranks)
+{
+    const uint32_t hosts[] = {3, 1, 3, 1, 3};
+    uint32_t members[5], seats[5];
+    ck_assert_uint_eq(layout_seat_members(hosts, 5, 3, members, seats), 2);
+    ck_assert_mem_eq(members, ((uint32_t[]){0, 1, 0, 1, 0}), sizeof members);
+    ck_assert_uint_eq(layout_seat_members(hosts, 5, 2, members, seats), 3);
+    ck_assert_mem_eq(members, ((uint32_t[]){0, 1, 0, 1, 2}), sizeof members);
+    ck_assert_mem_eq(seats, hosts, 3 * sizeof *seats);
+}
+END_TEST
+
+START_TEST(the_roll_call_takes_65536_ranks)
+{
+    enum { RANKS = 65536, OF_HOST = 128 };
+    char name[16], parent[16];
+    uint32_t waiting = 0;
+    for (uint32_t rank = 0; rank < RANKS; rank++) {
+        snprintf(name, sizeof name, "%u", rank);
+        snprintf(parent, sizeof parent, "%u", rank % OF_HOST ? rank - rank % OF_HOST : RANKS);
+        waiting += report(rank, RANKS, rank / OF_HOST, name, parent) == REPORT_WAITS;
+    }
+    ck_assert(waiting == RANKS - 1 && roll.is_complete);
+    ck_assert_uint_eq(layout.node_count, RANKS / OF_HOST);
+    ck_assert_uint_eq(layout.ranks[RANKS - 1].parent, RANKS - OF_HOST);
+    ck_assert_uint_eq(layout.ranks[RANKS - OF_HOST].parent, LAYOUT_NONE);
+}
+END_TEST
+
 START_TEST(other_trainings_are_told_apart)
 {
     ck_assert_int_eq(report(2, 2, 0, "x", ""), REPORT_CONFLICT);
-    ck_assert_int_eq(report(0, LAUNCH_MAX_WORKERS + 1, 0, "x", ""), REPORT_CONFLICT);
+    ck_assert_int_eq(report(0, JOB_STEP_MAX_RANKS + 1, 0, "x", ""), REPORT_TOO_MANY);
     report(0, 2, 0, "a", "");
     ck_assert_int_eq(report(0, 2, 1, "x", ""), REPORT_CONFLICT);
     ck_assert_int_eq(report(1, 3, 1, "x", ""), REPORT_CONFLICT);
@@ -216,6 +245,8 @@ int main(void)
     tcase_add_test(cases, members_follow_the_ranks_and_then_the_spares);
     tcase_add_test(cases, a_later_start_may_order_the_ranks_differently);
     tcase_add_test(cases, nobody_waits_for_a_rank_that_another_one_starts);
+    tcase_add_test(cases, a_host_has_one_member_as_long_as_that_can_serve_its_ranks);
+    tcase_add_test(cases, the_roll_call_takes_65536_ranks);
     tcase_add_test(cases, other_trainings_are_told_apart);
     tcase_add_loop_test(cases, the_line_changes_only_where_it_must, 0,
                         sizeof lines / sizeof *lines);

@@ -217,6 +217,28 @@ START_TEST(those_who_send_at_once_all_arrive)
 }
 END_TEST
 
+START_TEST(a_set_of_many_shards_has_arrived_only_with_the_last)
+{
+    enum { SHARDS = 20 };
+    uint32_t shards[SHARDS];
+    uint64_t bytes = 0;
+    struct copy_id id = {2, 7, 120, 0, 2 * SHARDS, 0, 0};
+    for (uint32_t i = 0; i < SHARDS; i++) {
+        id.shard = shards[i] = 2 * i + 1;
+        ck_ok(copy_write(&here, &id, &state, 1, &bytes, &failure));
+    }
+    partner_name_shards(sender, shards, SHARDS);
+    partner_name_shards(receiver, shards, 3);
+    partner_send(sender, &address, 1, &id, -1, (struct partner_turn){0});
+    ck_assert_int_eq(await_end(sender), PARTNER_IDLE);
+    for (uint32_t i = 0; i < SHARDS; i++)
+        ck_ok(copy_check(path_there(&(struct copy_id){2, 7, 120, shards[i], 2 * SHARDS, 1, 0})));
+    copy_remove(&here, &id);
+    partner_send(sender, &address, 1, &id, -1, (struct partner_turn){0});
+    ck_assert_int_eq(await_end(sender), PARTNER_FAILED);
+}
+END_TEST
+
 START_TEST(the_fastest_interface_comes_first_unless_another_is_preferred)
 {
     struct interface list[12] = {
@@ -243,6 +265,7 @@ int main(void)
     tcase_add_test(all, what_finds_no_room_is_not_begun);
     tcase_add_test(all, who_says_nothing_keeps_nobody_out);
     tcase_add_test(all, those_who_send_at_once_all_arrive);
+    tcase_add_test(all, a_set_of_many_shards_has_arrived_only_with_the_last);
     tcase_add_test(all, the_fastest_interface_comes_first_unless_another_is_preferred);
     suite_add_tcase(suite, all);
     return run_suite(suite);

@@ -104,7 +104,7 @@ static int save_behind(const struct checkpoint_id *id, uint32_t rank,
     struct error error;
     int code = checkpoint_stage_shard(scratch, id, new_arrays, COUNT, rank, 2, &staged, &error);
     if (code == ONWARD_OK)
-        code = saving_begin(scratch, staged, &saving, &error);
+        code = saving_begin(scratch, &staged, 1, &saving, &error);
     return code == ONWARD_OK ? saving_end(saving, shard, &error) : code;
 }
 

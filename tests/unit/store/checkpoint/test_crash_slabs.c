@@ -204,7 +204,7 @@ static int commit_at_once(void)
         code = checkpoint_stage_shard(scratch, &saved.id, worker.arrays, ARRAYS, rank, saved.size,
                                       &staged, &error);
         if (code == ONWARD_OK)
-            code = saving_begin(scratch, staged, &savings[rank], &error);
+            code = saving_begin(scratch, &staged, 1, &savings[rank], &error);
     }
     for (uint32_t rank = 0; rank < saved.size && code == ONWARD_OK; rank++)
         code = saving_end(savings[rank], &saved.shards[rank], &error);
