@@ -52,9 +52,14 @@ SCALE_HOSTS = 2 8 32 128
 bench-scale: all bench-ranks heavy trial bench-empty bench-loss bench-members bench-step bench-sum
 	@$(SHELL) $(srcdir)/bench/members .
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/scale $(SCALE_HOSTS)
-	@printf '\n| hosts | ranks that change their host | pause, ms |\n| --- | --- | --- |\n'
-	@for size in 4 12 40; do builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/restore-lab $$size || exit; done
-EXTRA_DIST += bench/members bench/restore-lab bench/scale bench/scale-lab
+	@printf '\n| hosts | bytes of a rank | link | ranks that change their host | pause, ms | bare start, ms |\n'
+	@echo '| --- | --- | --- | --- | --- | --- |'
+	@for row in '4 20000000 40mbit' '12 20000000 40mbit' '40 20000000 40mbit' '200 8'; do \
+		builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/restore-lab $$row || exit; done
+	@printf '\n| verb | ranks | calls a second by the ranks | by all processes |\n| --- | --- | --- | --- |\n'
+	@for ranks in 4 16; do RANKS=$$ranks limit_s=600 builddir='$(abs_builddir)' srcdir='$(abs_srcdir)' \
+		$(SHELL) '$(abs_srcdir)/tests/mpi/world/world_waiting.mpi' </dev/null || exit; done
+EXTRA_DIST += bench/bare.sh bench/members bench/restore-lab bench/scale bench/scale-lab
 
 # Many ranks in a job step; see doc/developers/job-steps.md. It needs root, MPICH's mpiexec and 10 GB of memory.
 bench-ranks: all
