@@ -48,7 +48,8 @@ slurm_tests = \
 	tests/slurm/streams.slurm \
 	tests/slurm/submit.slurm \
 	tests/slurm/unhealthy.slurm \
-	tests/slurm/torchrun.slurm
+	tests/slurm/torchrun.slurm \
+	tests/slurm/many_nodes.slurm
 EXTRA_DIST += tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh
 EXTRA_DIST += tests/slurm/recipe_inputs
 EXTRA_DIST += tests/slurm/generated/cluster.py tests/slurm/generated/compare.py tests/slurm/generated/compose.py
