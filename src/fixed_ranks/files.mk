@@ -3,9 +3,12 @@ libexec_PROGRAMS += onward-torchrun
 onward_torchrun_CPPFLAGS = -D_GNU_SOURCE $(libruntime_la_CPPFLAGS)
 onward_torchrun_LDADD = libgang.la $(onward_parts) $(MPI_LIBS)
 onward_torchrun_SOURCES = \
+	src/fixed_ranks/failure.c \
+	src/fixed_ranks/failure.h \
 	src/fixed_ranks/main.c \
 	src/fixed_ranks/member.c \
 	src/fixed_ranks/member.h \
+	src/fixed_ranks/member_state.h \
 	src/fixed_ranks/news.c \
 	src/fixed_ranks/news.h \
 	src/fixed_ranks/placement.c \

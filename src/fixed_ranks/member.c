@@ -19,17 +19,12 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "apps/gang/gang_address.h"
-#include "base/say.h"
+#include "fixed_ranks/failure.h"
 #include "fixed_ranks/news.h"
 #include "fixed_ranks/placement.h"
-#include "fixed_ranks/protocol.h"
-#include "fixed_ranks/rank_watch.h"
-#include "fixed_ranks/room.h"
-#include "fixed_ranks/snapshot.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
 #include "runtime/state/state.h"
@@ -37,284 +32,13 @@
 #include "store/checkpoint/checkpoint.h"
 #include "store/rundir/rundir_completion.h"
 
-enum { IDLE_NS = 20000000, FIRST_PAUSE_NS = 250000, MOST_DOUBLINGS = 6, REST_AGAIN_NS = 200000000 };
+enum { FIRST_PAUSE_NS = 250000, MOST_DOUBLINGS = 6, REST_AGAIN_NS = 200000000 };
 
 /* A script with short epochs prepares for a save only when one is so near. */
 enum { SOON_STEPS = 256, NEAR_STEPS = 2 };
 
-/* A rank often fails only because another one has died. That death is to be reported first. */
-static const double others_first_s = 1;
 /* Witness steps delay a stop by no more than this. */
 static const double witness_s = 2;
-/* A member that tells of further failed ranks delays the restart by no more than this. */
-static const double further_ends_s = 0.2;
-
-/* The values of a meeting. The members learn the maximum of each. */
-enum {
-    MEET_RUNS,
-    MEET_IS_STOPPED,
-    MEET_LACKS_SNAPSHOT,
-    MEET_PLACE,
-    MEET_NEGATED_PLACE,
-    MEET_FILLING_NS,
-    MEET_GOES_ON,
-    MEET_IS_UNVERIFIED,
-    MEET_LACKS_BYTES, /* A script has written only its table. */
-    MEET_IS_SHARD,    /* A snapshot lies in the run directory. */
-    MEET_LACKS_ROOM,
-    MEET_WANTS_PLAN,
-    MEET_LACKS_COUNTER,
-    MEET_COUNT
-};
-
-/* What the member needs of a rank before the next meeting. */
-enum awaited { AWAITS_NOTHING, AWAITS_STEP, AWAITS_SNAPSHOT };
-
-struct rank {
-    uint32_t part; /* its place among the member's ranks */
-    struct rank_process *process;
-    enum awaited awaited;
-    bool
-        has_asked; /* The rank waits at the step of `question`, which the member has not reached. */
-    struct wire_head question;
-    struct snapshot_file *file;        /* The script has it for this step's snapshot; NULL: none. */
-    bool has_saved, holds;             /* in this step; a script that holds waits for SCRIPT_GO */
-    double failed_s;                   /* when an exception reached the script's top, or 0 */
-    char error[SCRIPT_TEXT_BYTES + 1]; /* that exception */
-    enum script_stage stage;           /* in which it came */
-    bool is_welcomed, has_arrived, has_stepped;
-    bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
-};
-
-struct member {
-    struct onward *ow;
-    struct rank_processes *processes;
-    struct rank ranks[JOB_STEP_MAX_MEMBER_RANKS], *ranks_end;
-    struct rank_watch watch;
-    struct retries retries;
-    struct snapshot snapshot;
-    struct room room;
-    bool has_room; /* All ranks had a file for a copy, at the last meeting. */
-    struct team team;
-    bool has_restored; /* The parts are still in the runtime's files. */
-    int64_t restored_step;
-    int64_t step;               /* that the ranks are to end next, or that is being served */
-    int64_t values[MEET_COUNT]; /* for the meeting after that step */
-    int64_t rest_ns;            /* when to ask for a checkpoint of the restored step again */
-    double alive_s;             /* when the scripts began, or one of their loops last turned */
-    double stepped_s;           /* when the first step of this start ended, or 0 */
-    bool is_over;
-    bool is_stopped; /* before the task's first step */
-    bool is_apart;   /* The ranks have been at different places after the same step. */
-    bool trails;     /* All ranks have a counter. */
-    struct wire_message message;
-};
-
-_Noreturn static void die(struct member *member, int signal_number, int exit_status)
-{
-    rank_processes_close(member->processes, false);
-    if (signal_number == 0) {
-        marks_tell_exit(member->ow, exit_status);
-        _exit(exit_status);
-    }
-    if (signal_number == SIGSEGV || signal_number == SIGABRT || signal_number == SIGBUS) {
-        setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
-        signal(signal_number, SIG_DFL);
-        raise(signal_number);
-    }
-    raise(SIGKILL);
-    _exit(1);
-}
-
-/* Ends the task without a restart. */
-_Noreturn static void abort_task(struct member *member, int exit_status)
-{
-    rank_processes_close(member->processes, false);
-    marks_ask_launcher(member->ow, NOTICE_ABORT, exit_status);
-    _exit(exit_status);
-}
-
-/* Ends this start, without counting against this member's host. */
-_Noreturn static void start_again(struct member *member)
-{
-    marks_ask_launcher(member->ow, NOTICE_REPEAT, 0);
-    die(member, 0, 1);
-}
-
-static bool check(struct member *member, int code)
-{
-    if (code != ONWARD_OK && code != ONWARD_ERR_LOST) {
-        say("rank %d: %s", member->ranks->process->rank, onward_text(member->ow));
-        abort_task(member, onward_exit_code(code));
-    }
-    member->is_over |= code != ONWARD_OK;
-    return !member->is_over;
-}
-
-_Noreturn static void take_difference(struct member *member, const char *text, bool is_proof)
-{
-    char reason[SCRIPT_TEXT_BYTES];
-    struct onward *ow = member->ow;
-    bool tries_again = (is_proof ? retries_advance : retries_doubt)(
-        ow->run.path, member->retries, ow->run.incarnation, member->restored_step, text);
-    news_tell(ow, "warning", text);
-    snprintf(
-        reason, sizeof reason,
-        "the script does not come back to step %lld as it was there. All saved state is kept. "
-        "onward.keep() in the script names state that onward missed; " SCRIPT_UNCHECKED_VARIABLE
-        "=1 lets a resume go on all the same",
-        (long long)member->restored_step);
-    news_tell(ow, tries_again ? "restart" : "end",
-              !tries_again ? reason
-              : is_proof && member->retries.attempt > 0
-                  ? "onward starts the script again, from an older state"
-                  : "onward restores the state once more, to see whether the script varies");
-    start_again(member);
-}
-
-/* Returns if the script's exception is an ordinary failure, and not that of a restore. */
-static void take_error(struct member *member, const struct rank *rank)
-{
-    struct onward *ow = member->ow;
-    enum news_verdict verdict =
-        news_tell_error(ow, rank->process->rank, rank->error, rank->stage, member->restored_step);
-    if (verdict == NEWS_END)
-        retries_give_up(ow->run.path, member->retries);
-    else if (verdict == NEWS_RESTART && member->retries.attempt == 0)
-        retries_doubt(ow->run.path, member->retries, ow->run.incarnation, member->restored_step,
-                      rank->error);
-    if (verdict != NEWS_BLAME)
-        start_again(member);
-}
-
-/* Returns true for a message that the caller has to handle. */
-static bool take_message(struct member *member, struct rank *rank)
-{
-    struct onward *ow = member->ow;
-    switch (member->message.head.kind) {
-    case SCRIPT_ALIVE:
-        member->alive_s = clock_now_s();
-        mark_place(ow, rank->has_stepped ? BEAT_STEP : BEAT_FINAL);
-        return false;
-    case SCRIPT_WARNING:
-        news_tell_once(ow, member->message.head.code ? "unsaved" : "warning",
-                       member->message.bytes);
-        return false;
-    case SCRIPT_ARRIVED:
-        rank->has_arrived = true;
-        copies_restart_clock(ow);
-        if (member->message.head.code == 1 && rank->process->rank == 0)
-            news_tell(ow, "remark", "this restore is not checked");
-        return false;
-    case SCRIPT_VERIFIED:
-        rank->is_verified = true;
-        return false;
-    case SCRIPT_FAILS:
-        rank->failed_s = clock_now_s();
-        rank->stage = member->message.head.code;
-        snprintf(rank->error, sizeof rank->error, "%.*s", SCRIPT_TEXT_BYTES, member->message.bytes);
-        return false;
-    case SCRIPT_DIFFERS:
-        take_difference(member, member->message.bytes, member->message.head.code == 0);
-    case SCRIPT_RESTART:
-        news_tell(ow, "restart", member->message.bytes);
-        start_again(member);
-    default:
-        return true;
-    }
-}
-
-/* Returns the newest step that the rank has passed without asking, or 0. */
-static int64_t passed_step(const struct rank *rank)
-{
-    return rank->process->counter ? atomic_load(&rank->process->counter->passed) : 0;
-}
-
-/* The members trail their ranks, and the report of a failure is to name the rank's own step. */
-static void catch_up(struct onward *ow, const struct rank *rank)
-{
-    if (passed_step(rank) <= ow->complete_step)
-        return;
-    own_state_skip_to(ow, passed_step(rank) + 1);
-    mark_step(ow, ow->complete_step);
-    worker_report(ow);
-}
-
-/* Returns the first rank that a signal has ended, or else the first that has failed, or NULL. */
-static const struct rank *find_culprit(const struct member *member)
-{
-    const struct rank *found = NULL;
-    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
-        const struct rank_process *process = rank->process;
-        if (process->result.exit_status == 0 && process->result.signal == 0)
-            continue;
-        if (!found || (!process->result.signal == !found->process->result.signal
-                           ? process->end_order < found->process->end_order
-                           : process->result.signal != 0))
-            found = rank;
-    }
-    return found;
-}
-
-static void heed_all(struct member *member)
-{
-    for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
-        rank->process->is_heeded = true;
-}
-
-/* Call this once a rank has failed. Reads all that the ranks have left to say. */
-static const struct rank *await_culprit(struct member *member)
-{
-    double begin_s = clock_now_s();
-    heed_all(member);
-    for (int64_t limit_ns = 0;; limit_ns = IDLE_NS) {
-        rank_processes_wait(member->processes, limit_ns, true);
-        for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
-            while (rank_process_receive(member->processes, rank->process, &member->message))
-                take_message(member, rank);
-        const struct rank *culprit = find_culprit(member);
-        catch_up(member->ow, culprit);
-        if (culprit->process->result.signal != 0 ||
-            clock_now_s() >= (culprit->failed_s > 0 ? culprit->failed_s : begin_s) + others_first_s)
-            return culprit;
-    }
-}
-
-static void tell_end(const struct member *member, const struct rank *rank)
-{
-    const struct rank_process *process = rank->process;
-    char ended[32] = "";
-    if (process->result.signal != 0 && member->processes->is_of_step)
-        step_rank_name_end(process->pidfd, process->pid, ended, sizeof ended);
-    else
-        notice_name_end(process->result.exit_status, process->result.signal, ended, sizeof ended);
-    news_tell_end(member->ow, process->rank, ended, process->result.signal == 0 ? rank->error : "");
-}
-
-/* An error before the first step would come again, unless the user expects otherwise. */
-static void look_at_end(struct member *member)
-{
-    if (member->is_stopped || !find_culprit(member))
-        return;
-    const struct rank *culprit = await_culprit(member);
-    const struct runner_result *result = &culprit->process->result;
-    if (result->signal == SIGKILL)
-        room_note_kill(&member->room);
-    tell_end(member, culprit);
-    double end_s = clock_now_s() + further_ends_s;
-    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
-        if (rank != culprit && rank->process->result.signal == result->signal &&
-            rank->process->result.exit_status == result->exit_status && clock_now_s() < end_s)
-            tell_end(member, rank);
-    bool has_no_step =
-        member->restored_step == 0 && !culprit->has_stepped && passed_step(culprit) == 0;
-    if (result->signal == 0 && (culprit->stage == SCRIPT_ON_PURPOSE ||
-                                (has_no_step && member->processes->settings->max_restarts == 0)))
-        abort_task(member, result->exit_status);
-    if (result->signal == 0 && culprit->error[0])
-        take_error(member, culprit);
-    die(member, result->signal, result->exit_status);
-}
 
 /* A script that is gone shows in its process's result. */
 static void answer(const struct rank *rank, struct wire_head head)
@@ -328,7 +52,7 @@ static void welcome(struct member *member, struct rank *rank)
     const char *unchecked = getenv(SCRIPT_UNCHECKED_VARIABLE);
     bool has_disk;
     int spill_fd = room_open_spill(&member->room, &has_disk);
-    check(member, spill_fd < 0 ? ow->error.code : ONWARD_OK);
+    failure_check(member, spill_fd < 0 ? ow->error.code : ONWARD_OK);
     json_t *facts = json_pack(
         "{s:b, s:i, s:i, s:I, s:b, s:b, s:s?, s:I}", "has_disk", has_disk, "rank",
         rank->process->rank, "ranks", (int)served_total(&ow->served, (uint32_t)ow->role.size),
@@ -338,7 +62,8 @@ static void welcome(struct member *member, struct rank *rank)
     char *text = json_dumps(facts, JSON_COMPACT);
     json_decref(facts);
     if (!text)
-        check(member, error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to start the script"));
+        failure_check(member,
+                      error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to start the script"));
     const struct own_file *part = own_state_restored_file(ow, rank->part);
     const int fds[] = {spill_fd, part->fd, member->snapshot.ranks[rank->part].roles_fd,
                        member->snapshot.fetched_fd};
@@ -429,7 +154,7 @@ static bool pause_in_meeting(void *context, uint32_t turn)
     rank_processes_wait(
         member->processes,
         (int64_t)FIRST_PAUSE_NS << (turn / 4 < MOST_DOUBLINGS ? turn / 4 : MOST_DOUBLINGS), false);
-    look_at_end(member);
+    failure_look_for_end(member);
     watch_ranks(member);
     return poll_task(member);
 }
@@ -506,14 +231,14 @@ static void take_snapshot(struct member *member, struct rank *rank)
     raise_to(&member->values[MEET_FILLING_NS], saved->head.b);
 }
 
-/* Reads up to the awaited message. Those behind it belong to a later step. */
+/* Reads up to the awaited message. Further messages belong to a later step. */
 static void hear_rank(struct member *member, struct rank *rank)
 {
     int32_t kind = rank->awaited == AWAITS_STEP ? SCRIPT_STEP : SCRIPT_SAVED;
     if (rank->process->socket >= 0 && !rank->is_welcomed)
         welcome(member, rank);
     while (rank_process_receive(member->processes, rank->process, &member->message))
-        if (take_message(member, rank) && member->message.head.kind == kind) {
+        if (failure_take_message(member, rank) && member->message.head.kind == kind) {
             (kind == SCRIPT_STEP ? take_question : take_snapshot)(member, rank);
             return;
         }
@@ -547,7 +272,7 @@ static bool hear_ranks(struct member *member)
     rank_processes_wait(member->processes, waits ? IDLE_NS : 0, true);
     for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
         hear_rank(member, rank);
-    look_at_end(member);
+    failure_look_for_end(member);
     return true;
 }
 
@@ -695,7 +420,7 @@ static void await_witnesses(struct member *member, double begin_s)
     }
 }
 
-/* Writes the checkpoint of a stop, while the script computes witness steps. Those have changed its
+/* Writes the checkpoint of a stop, while the script computes witness steps. These steps change its
  * variables. So if the checkpoint fails, the task goes on from a copy of the snapshot. */
 static void stop_with_witnesses(struct member *member)
 {
@@ -716,7 +441,7 @@ static void stop_with_witnesses(struct member *member)
         return;
     news_tell(ow, "restart",
               "the checkpoint has failed: onward tries again, from a copy of the same step");
-    start_again(member);
+    failure_start_again(member);
 }
 
 /* A rank may find a difference after another one has repeated all of its steps. */
@@ -749,8 +474,8 @@ static bool lend_snapshot(struct member *member, const int64_t values[MEET_COUNT
     struct onward *ow = member->ow;
     int64_t filled_ns = clock_ns();
     bool is_whole = !values[MEET_LACKS_BYTES];
-    if (!check(member, map_snapshots(member)) ||
-        !check(member, snapshot_reduce(&member->snapshot, ow, &member->team, &is_whole)))
+    if (!failure_check(member, map_snapshots(member)) ||
+        !failure_check(member, snapshot_reduce(&member->snapshot, ow, &member->team, &is_whole)))
         return false;
     int64_t wants_plan = room_wants_plan(&member->room, &member->snapshot);
     member->is_over |= !team_max(&member->team, &wants_plan, 1) ||
@@ -828,10 +553,10 @@ static bool follow_step(struct member *member)
     serve_step(member);
     bool runs = values[MEET_RUNS];
     if (member->is_over || !meet(member))
-        return check(member, ONWARD_ERR_LOST);
+        return failure_check(member, ONWARD_ERR_LOST);
     if (values[MEET_IS_STOPPED]) { /* Only now, since mpirun kills all when one member exits. */
         onward_give_up(ow, ONWARD_ERR_STOPPED, "stopped before the script's first step");
-        return check(member, ONWARD_ERR_LOST);
+        return failure_check(member, ONWARD_ERR_LOST);
     }
     member->trails = !values[MEET_LACKS_COUNTER];
     for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
@@ -922,10 +647,10 @@ static bool admit_ranks(struct member *member)
 {
     struct onward *ow = member->ow;
     int64_t nothing = 0;
-    if (!check(member,
-               background_for_each(member->snapshot.count, publish_files, member, &ow->error)) ||
+    if (!failure_check(member, background_for_each(member->snapshot.count, publish_files, member,
+                                                   &ow->error)) ||
         !team_max(&member->team, &nothing, 1))
-        return check(member, ONWARD_ERR_LOST);
+        return failure_check(member, ONWARD_ERR_LOST);
     if (ow->role.rank == 0)
         step_rank_announce();
     return true;
@@ -938,8 +663,8 @@ static bool start(struct member *member, struct gang_order *order)
     const struct gang_settings *settings = member->processes->settings;
     int64_t port = ow->role.rank > 0 ? 0 : settings->port ? settings->port : gang_free_port();
     member->has_restored = epoch_action(ow)->source != SOURCE_FRESH;
-    if (!check(member, snapshot_open(snapshot, ow)) ||
-        !check(member, room_open(&member->room, ow, &ow->error)) ||
+    if (!failure_check(member, snapshot_open(snapshot, ow)) ||
+        !failure_check(member, room_open(&member->room, ow, &ow->error)) ||
         !team_max(&member->team, &port, 1))
         return false;
     order->port = (uint32_t)port;
@@ -948,10 +673,10 @@ static bool start(struct member *member, struct gang_order *order)
         snapshot->ranks[i].part = (struct script_part *)(file->base + file->offset);
         snapshot->ranks[i].room_bytes = file->size;
     }
-    return check(member,
-                 rank_processes_begin(member->processes, ow->run.path, order, &ow->error)) &&
+    return failure_check(
+               member, rank_processes_begin(member->processes, ow->run.path, order, &ow->error)) &&
            (!member->has_restored ||
-            check(member, snapshot_restore(snapshot, ow, &member->team))) &&
+            failure_check(member, snapshot_restore(snapshot, ow, &member->team))) &&
            (!member->processes->is_of_step || admit_ranks(member));
 }
 
@@ -988,7 +713,7 @@ void member_work(struct onward *ow, struct rank_processes *processes, struct ret
         onward_finish(ow);
     for (int verdict; (verdict = onward_next(ow, &role)) > ONWARD_DONE;) {
         if (verdict == ONWARD_STEP) /* The lineup has changed, which fixed ranks cannot follow. */
-            die(&member, SIGKILL, 0);
+            failure_exit(&member, SIGKILL, 0);
         if (verdict == OWN_STATE_WANTED)
             own_state_pass(ow);
     }

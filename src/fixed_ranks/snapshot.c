@@ -27,7 +27,7 @@ struct holding {
     int32_t worker, part; /* that serves the rank, and the rank's place there */
 };
 
-/* Those blobs of all ranks. Equal ones are adjacent, in the same order on every member. */
+/* The holdings of all ranks. Equal blobs are adjacent, in the same order on every member. */
 struct holdings {
     struct holding *list;
     size_t count;

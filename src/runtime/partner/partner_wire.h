@@ -61,7 +61,7 @@ struct partner {
     int listen_fd;
     pthread_mutex_t placing; /* held while a received copy is renamed */
     atomic_bool ended;
-    pthread_t sender; /* Its helpers serve the further lanes. */
+    pthread_t sender; /* Helper threads serve the further lanes. */
     _Atomic int64_t helpers_ns;
     struct partner_lane lanes[BACKGROUND_MOST_THREADS];
     uint32_t receiver_count;

@@ -11,7 +11,7 @@
 void checkpoint_join_ragged(struct checkpoint_array *arrays, uint32_t array_count,
                             struct checkpoint_slab *slabs, uint32_t slab_count);
 
-/* A checkpoint whose only array is ragged. Its master is read once, for any number of parts. */
+/* A checkpoint whose only array is ragged. The master is read once, for any number of parts. */
 struct checkpoint_ragged;
 
 /* `run` is borrowed. Returns ONWARD_ERR_INPUT if the checkpoint has other arrays, or not `size`
