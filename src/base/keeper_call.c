@@ -3,6 +3,7 @@
 
 #include <poll.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -47,6 +48,23 @@ int keeper_call_at(const char *address, const char *request)
         peer.uid != geteuid() || send(call, request, strlen(request), MSG_NOSIGNAL) < 0)
         keeper_call_end(&call);
     return call;
+}
+
+static int call_board(const char *address, const char *fields, const char *key)
+{
+    char request[256];
+    snprintf(request, sizeof request, "{%s,\"key\":\"%.128s\"}", fields, key);
+    return address ? keeper_call_at(address, request) : keeper_call(request);
+}
+
+void keeper_call_announce(const char *address, const char *key)
+{
+    keeper_call_end(&(int){call_board(address, "\"kind\":\"put\",\"value\":\"yes\"", key)});
+}
+
+int keeper_call_expect(const char *address, const char *key)
+{
+    return call_board(address, "\"kind\":\"get\",\"waits\":true", key);
 }
 
 char *keeper_call_await(int *call, double limit_s)

@@ -151,12 +151,10 @@ static int share_counter(struct member_link *link, struct error *error)
 static int connect_member(struct member_link *link, const char *members, int rank,
                           struct error *error)
 {
-    char address[WIRE_ADDRESS_BYTES], request[128];
+    char address[WIRE_ADDRESS_BYTES];
     double end_s = clock_now_s() + member_s;
     snprintf(address, sizeof address, "%.40s/%d", members, rank);
-    snprintf(request, sizeof request, "{\"kind\":\"get\",\"waits\":true,\"key\":\"%.40s\"}",
-             members);
-    int call = keeper_call_at(link->keeper, request);
+    int call = keeper_call_expect(link->keeper, members);
     while ((link->socket = wire_connect(address)) < 0 && clock_now_s() < end_s)
         if (call >= 0)
             free(keeper_call_await(&call, look_s));

@@ -20,13 +20,15 @@ void onward_files_use_keeper(const char *address)
     snprintf(keeper_address, sizeof keeper_address, "%s", address);
 }
 
-/* Returns the socket of a call about the file's key, or -1. */
-static int call_board(const char *fields, const char *name)
+static const char *keeper(void)
 {
-    char request[128];
-    snprintf(request, sizeof request, "{%s,\"key\":\"files/%lld/%s\"}", fields,
-             (long long)files.start, name);
-    return *keeper_address ? keeper_call_at(keeper_address, request) : keeper_call(request);
+    return *keeper_address ? keeper_address : NULL;
+}
+
+static const char *key_of(const char *name, char key[NAME_MAX])
+{
+    snprintf(key, NAME_MAX, "files/%lld/%s", (long long)files.start, name);
+    return key;
 }
 
 /* An announcement can be lost with its launcher, so a sleeping rank still looks now and then. Up to
@@ -87,7 +89,8 @@ int await_file(const char *name, struct entries *entries, const char *expected)
 
 int await_announced(const char *name, struct entries *entries)
 {
-    int call = files.rank > 0 ? call_board("\"kind\":\"get\",\"waits\":true", name) : -1;
+    char key[NAME_MAX];
+    int call = files.rank > 0 ? keeper_call_expect(keeper(), key_of(name, key)) : -1;
     int code = await(name, &call, entries, "rank 0 to put the files back");
     keeper_call_end(&call);
     return code;
@@ -95,6 +98,7 @@ int await_announced(const char *name, struct entries *entries)
 
 void await_announce(const char *name)
 {
-    int call = files.ranks > 1 ? call_board("\"kind\":\"put\",\"value\":\"published\"", name) : -1;
-    keeper_call_end(&call);
+    char key[NAME_MAX];
+    if (files.ranks > 1)
+        keeper_call_announce(keeper(), key_of(name, key));
 }

@@ -62,20 +62,14 @@ int step_rank_listen(uint32_t rank, int *listener, struct error *error)
 
 void step_rank_announce(void)
 {
-    char request[128];
-    snprintf(request, sizeof request, "{\"kind\":\"put\",\"value\":\"yes\",\"key\":\"%.40s\"}",
-             getenv(JOB_STEP_ADDRESS_VARIABLE));
-    int call = keeper_call(request);
-    keeper_call_end(&call);
+    keeper_call_announce(NULL, getenv(JOB_STEP_ADDRESS_VARIABLE));
 }
 
 int step_rank_expect_end(struct step_rank *step, struct error *error)
 {
-    char request[128];
-    snprintf(request, sizeof request,
-             "{\"kind\":\"get\",\"waits\":true,\"key\":\"" JOB_STEP_ENDED_KEY "\"}",
-             (long long)step->number);
-    step->ended_call = keeper_call(request);
+    char key[64];
+    snprintf(key, sizeof key, JOB_STEP_ENDED_KEY, (long long)step->number);
+    step->ended_call = keeper_call_expect(NULL, key);
     return step->ended_call >= 0 ? ONWARD_OK
                                  : error_set(error, ONWARD_ERR_LOST, "this host has no keeper");
 }

@@ -2,7 +2,6 @@
  * Other output erases the live line, and the next status draws it again. */
 #include "cli/view/display.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/say.h"
+#include "base/write_all.h"
 
 enum { DEFAULT_COLUMNS = 80 };
 
@@ -21,19 +21,6 @@ void display_init(struct display *display, bool quiet)
 }
 
 /* Write errors are ignored, because a closed pipe must not stop the task. */
-static void write_all(int fd, const char *bytes, size_t size)
-{
-    while (size > 0) {
-        ssize_t written = write(fd, bytes, size);
-        if (written < 0 && errno == EINTR)
-            continue;
-        if (written <= 0)
-            return;
-        bytes += written;
-        size -= (size_t)written;
-    }
-}
-
 static size_t terminal_columns(void)
 {
     struct winsize size;
