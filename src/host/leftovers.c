@@ -61,8 +61,9 @@ static bool is_meant(const struct leftover_choice *choice, pid_t pid, char *pair
     if (choice->pid && choice->pid != pid)
         return false;
     size_t size = process_read_file(pid, "environ", pairs, ENVIRONMENT_BYTES);
-    if (choice->job_steps.last > 0)
-        return is_of_job_step(choice, pairs, size);
+    bool is_of_step = choice->job_steps.last > 0 && is_of_job_step(choice, pairs, size);
+    if (is_of_step || (choice->job_steps.last > 0 && !choice->pid))
+        return is_of_step;
     const char *task = value_of(pairs, size, "ONWARD_TASK");
     const char *base = value_of(pairs, size, "ONWARD_DIR");
     const char *incarnation = value_of(pairs, size, "ONWARD_INCARNATION");

@@ -19,7 +19,8 @@ struct leftover_choice {
      * the same host match: one machine may be listed under several names. */
     const char *mark;
     /* If `last` is not 0, the filter instead matches the task's job steps of these numbers
-     * (base/job_step.h). Unless `variable` is NULL, a process must have that one too. */
+     * (base/job_step.h). Unless `variable` is NULL, a process must have that one too. With `pid`,
+     * a process of either kind matches. */
     struct {
         int64_t first, last;
         const char *variable;

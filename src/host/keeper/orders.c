@@ -245,7 +245,9 @@ static void kill_one(struct keeper *keeper, const json_t *order)
     double deadline_s = clock_now_s() + kill_limit_s;
     int left = -1;
     choice.pid = (pid_t)number(order, "pid");
-    choice.mark = NULL; /* The process may be a resident program. */
+    choice.mark = NULL; /* The process may be a resident program, or a rank of a job step. */
+    choice.job_steps.first = 1;
+    choice.job_steps.last = INT64_MAX;
     while (choice.pid > 0 && (left = leftovers_kill(&choice, slice_s)) > 0 &&
            clock_now_s() < deadline_s)
         keeper_beat(keeper);
