@@ -26,6 +26,8 @@ libbase_la_SOURCES = \
 	src/base/file_facts.h \
 	src/base/job_files.c \
 	src/base/job_files.h \
+	src/base/texts.c \
+	src/base/texts.h \
 	src/base/stream_files.c \
 	src/base/stream_files.h \
 	src/base/job_step.h \

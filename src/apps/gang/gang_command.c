@@ -8,6 +8,7 @@
 #include "apps/gang/gang.h"
 #include "apps/gang/gang_command.h"
 #include "apps/gang/gang_logs.h"
+#include "base/texts.h"
 #include "host/setup/stored_input.h"
 
 enum { VARIABLES = 26, RUN_BYTES = 4000, VARIABLE_BYTES = RUNNER_PATH_BYTES + 64 };
@@ -17,7 +18,7 @@ static char handles_errors[] = "TORCH_NCCL_ASYNC_ERROR_HANDLING=1";
 
 struct gang_command {
     const struct gang_settings *settings;
-    char **arguments; /* the command, with ${local_rank} filled in */
+    struct texts arguments; /* the command, with ${local_rank} filled in */
     char **environment;
     /* The environment's last entry, for OMP_NUM_THREADS; NULL if the user has set that variable. */
     char **threads;
@@ -26,18 +27,11 @@ struct gang_command {
     char logs[GANG_LOG_ERROR_FILE + 1][RUNNER_PATH_BYTES];
 };
 
-static void free_words(char **words)
-{
-    for (char **word = words; word && *word; word++)
-        free(*word);
-    free(words);
-}
-
 void gang_command_destroy(struct gang_command *command)
 {
     if (!command)
         return;
-    free_words(command->arguments);
+    texts_clear(&command->arguments);
     free(command->environment);
     free(command);
 }
@@ -168,19 +162,13 @@ struct gang_command *gang_command_create(const struct gang_settings *settings)
 static bool fill_arguments(struct gang_command *command, const struct gang_order *order)
 {
     char *const *words = command->settings->command;
-    size_t count = 0;
-    while (words[count])
-        count++;
-    free_words(command->arguments);
-    command->arguments = calloc(count + 1, sizeof *command->arguments);
-    for (size_t i = 0; command->arguments && i < count; i++) {
-        if (!(command->arguments[i] = strdup(words[i])))
-            return false;
-        if (command->settings->by_node)
-            gang_fill_names(command->settings, order, words[i], false, command->arguments[i],
-                            strlen(words[i]) + 1);
-    }
-    return command->arguments != NULL;
+    struct texts *filled = &command->arguments;
+    texts_clear(filled);
+    texts_add_all(filled, words);
+    for (uint32_t i = 0; command->settings->by_node && !filled->lacks_memory && words[i]; i++)
+        gang_fill_names(command->settings, order, words[i], false, filled->at[i],
+                        strlen(words[i]) + 1);
+    return !filled->lacks_memory;
 }
 
 int gang_command_prepare(void *context, const void *bytes, struct runner_launch *launch,
@@ -202,6 +190,6 @@ int gang_command_prepare(void *context, const void *bytes, struct runner_launch 
     launch->appends = true;
     if (!fill_arguments(command, order))
         return error_set(error, ONWARD_ERR_MEMORY, "the command: out of memory");
-    launch->arguments = command->arguments;
+    launch->arguments = command->arguments.at;
     return ONWARD_OK;
 }

@@ -33,7 +33,7 @@ enum option_type {
     TYPE_NODES,   /* struct node_range */
     TYPE_TEXT,    /* const char * */
     TYPE_HOSTS,   /* char *, which launch_read_hosts sets */
-    TYPE_WORDS    /* struct launch_words; the option may be given several times */
+    TYPE_WORDS    /* struct texts; the option may be given several times */
 };
 
 struct option_row {
@@ -321,7 +321,7 @@ static void read_value(struct launch_options *options, const struct option_row *
                        const char *where, const char *text)
 {
     void *field = (char *)options + row->offset;
-    struct launch_words *list = field;
+    struct texts *list = field;
     switch (row->type) {
     case TYPE_FLAG:
         *(bool *)field = true;
@@ -353,9 +353,9 @@ static void read_value(struct launch_options *options, const struct option_row *
         launch_read_hosts(options, row->key ? "--hosts" : "--hostfile", text);
         break;
     case TYPE_WORDS:
-        if (list->count == LAUNCH_MAX_MPIRUN_ARGUMENTS)
-            options_refuse("%s: expected at most %d", where, LAUNCH_MAX_MPIRUN_ARGUMENTS);
-        list->words[list->count++] = text;
+        texts_borrow(list, text);
+        if (list->lacks_memory)
+            options_refuse("%s: out of memory", where);
         break;
     }
 }
@@ -365,10 +365,10 @@ static void read_value(struct launch_options *options, const struct option_row *
 static const char *write_value(enum option_type type, const void *field, uint32_t index,
                                char number[NUMBER_BYTES])
 {
-    const struct launch_words *list = field;
+    const struct texts *list = field;
     const struct node_range *nodes = field;
     if (type == TYPE_WORDS)
-        return index < list->count ? list->words[index] : NULL;
+        return index < list->count ? list->at[index] : NULL;
     if (index > 0)
         return NULL;
     if (type == TYPE_TEXT || type == TYPE_HOSTS)
@@ -496,13 +496,13 @@ static void warn_if_unknown(const char *word, const char *run)
 }
 
 static void recall(struct launch_options *options, const struct option_row *row,
-                   const struct task_words *stored, const char *run)
+                   const struct texts *stored, const char *run)
 {
     char where[PATH_MAX + 64];
     size_t length = strlen(row->name);
     snprintf(where, sizeof where, "%s/options.yaml: --%s", run, row->name);
     for (uint32_t i = 0; i < stored->count; i++) {
-        const char *word = stored->words[i];
+        const char *word = stored->at[i];
         if (is_of_row(word, row))
             read_value(options, row, where, row->value ? word + 2 + length + 1 : NULL);
     }
@@ -521,7 +521,7 @@ void launch_options_resume(struct launch_options *options, struct task_record *r
             recall(options, row, &record->options, run);
     }
     for (uint32_t i = 0; !is_successor && i < record->options.count; i++)
-        warn_if_unknown(record->options.words[i], run);
+        warn_if_unknown(record->options.at[i], run);
     launch_options_override(options, record);
 }
 
@@ -533,26 +533,20 @@ void launch_options_fill(struct launch_options *options)
             read_value(options, row, row->name, row->otherwise);
 }
 
-static void add_word(struct task_words *list, const struct option_row *row, const char *text)
+struct texts launch_options_list(const struct launch_options *options,
+                                 const struct task_record *record, enum option_span span)
 {
-    list->words = realloc(list->words, (list->count + 1) * sizeof *list->words);
-    if (!list->words || asprintf(&list->words[list->count++], "--%s%s%s", row->name,
-                                 row->value ? "=" : "", text) < 0)
-        options_refuse("--%s: out of memory", row->name);
-}
-
-struct task_words launch_options_list(const struct launch_options *options,
-                                      const struct task_record *record, enum option_span span)
-{
-    struct task_words list = {.count = 0};
+    struct texts list = {.count = 0};
     char number[NUMBER_BYTES];
     const char *text;
     for (const struct option_row *row = rows; row < rows + ROW_COUNT; row++) {
         if (row->span < span || (row->key && span == SPAN_TASK))
             continue;
         for (uint32_t i = 0; (text = final_value(options, record, row, i, number)); i++)
-            add_word(&list, row, text);
+            texts_add(&list, "--%s%s%s", row->name, row->value ? "=" : "", text);
     }
+    if (list.lacks_memory)
+        options_refuse("the options: out of memory");
     return list;
 }
 

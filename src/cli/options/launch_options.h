@@ -11,8 +11,6 @@
 
 struct display;
 
-enum { LAUNCH_MAX_MPIRUN_ARGUMENTS = 256 };
-
 struct launch_hosts {
     char *list;         /* the hosts from --hosts or --hostfile, as NAME[:SLOTS],... */
     char *file;         /* the absolute path of the host file, or NULL */
@@ -20,11 +18,6 @@ struct launch_hosts {
     const char *agent;
     const char *health_check;
     double wait_s;
-};
-
-struct launch_words {
-    const char *words[LAUNCH_MAX_MPIRUN_ARGUMENTS + 1];
-    uint32_t count;
 };
 
 struct launch_inputs {
@@ -54,7 +47,7 @@ struct launch_options {
     int64_t spares, step_count, keep_every;
     const char *checkpoint, *keep_best, *local_directory, *host_failures;
     const char *replace, *recovery, *verify, *inject, *notify, *mpirun, *trust;
-    struct launch_words mpirun_arguments;
+    struct texts mpirun_arguments;
     struct launch_hosts hosts;
     struct supervise_settings supervise; /* The start fills in what no option sets. */
     struct launch_inputs inputs;
@@ -104,9 +97,9 @@ void launch_options_resume(struct launch_options *options, struct task_record *r
 void launch_options_fill(struct launch_options *options);
 
 /* Lists the options as --NAME=VALUE. SPAN_START gives a successor's options, and
- * SPAN_TASK those for record->options. The caller passes the list to task_words_clear. */
-struct task_words launch_options_list(const struct launch_options *options,
-                                      const struct task_record *record, enum option_span span);
+ * SPAN_TASK those for record->options. The caller passes the list to texts_clear. */
+struct texts launch_options_list(const struct launch_options *options,
+                                 const struct task_record *record, enum option_span span);
 
 /* Sets the variable of each option that has one, and unsets it if the option has no value. */
 void launch_options_export(const struct launch_options *options, const struct task_record *record);

@@ -85,7 +85,7 @@ static void refuse_long_word(const struct option_list *list, const char *word)
 }
 
 static void split(const struct argp *argp, int argc, char **argv, struct mpirun_line *line,
-                  struct word_list *own, struct word_list *others)
+                  struct texts *own, struct texts *others)
 {
     static struct option_list list;
     int at = 1;
@@ -134,25 +134,24 @@ static void take_hosts(struct mpirun_line *line, struct launch_options *options)
 void mpirun_arguments_parse(const struct argp *argp, int argc, char **argv, void *input,
                             struct launch_options *options, struct mpirun_line *line)
 {
-    struct word_list own = {.count = 0}, others = {.count = 0};
+    struct texts own = {.count = 0}, others = {.count = 0};
     struct error error;
     verb = argv[0];
     /* The first two words will be onward's own -n. */
     line_add(line, &others, "-n");
     line_add(line, &others, "");
     split(argp, argc, argv, line, &own, &others);
-    line_add(line, &own, NULL);
-    line_add(line, &line->owned, (char *)own.words);
-    line_add(line, &line->owned, (char *)others.words);
+    line_add(line, &line->owned, (char *)own.at);
+    line_add(line, &line->owned, (char *)others.at);
     if (line_check_memory(line, &error) != ONWARD_OK)
         options_refuse("%s", error.text);
-    options_parse(argp, line_format(line, "onward %s", verb), (int)own.count - 1, own.words, input);
-    others.words[1] = line_format(line, "%u", options->workers);
+    options_parse(argp, line_format(line, "onward %s", verb), (int)own.count, own.at, input);
+    others.at[1] = line_format(line, "%u", options->workers);
     uint32_t skipped = options->workers ? 0 : 2;
-    if (line_read(line, others.words + skipped, others.count - skipped, &error) != ONWARD_OK)
+    if (line_read(line, others.at + skipped, others.count - skipped, &error) != ONWARD_OK)
         mpirun_refuse("%s", error.text);
     if (line->program_count > 1 && line->first_ranks == 0)
-        mpirun_refuse("%s: expected -n before each of several programs", line->programs.words[0]);
+        mpirun_refuse("%s: expected -n before each of several programs", line->programs.at[0]);
     options->workers = line->first_ranks + line->later_ranks;
     take_hosts(line, options);
 }

@@ -26,10 +26,10 @@ static json_t *encode(const char *text)
 }
 
 /* A verb adds the last option of mpirun by itself, once it knows that Python's module is used. */
-static bool is_own_option(const struct task_words *mpirun, uint32_t i)
+static bool is_own_option(const struct texts *mpirun, uint32_t i)
 {
-    return !strcmp(mpirun->words[i], PYTHON_IS_RESIDENT) ||
-           (i + 1 < mpirun->count && !strcmp(mpirun->words[i + 1], PYTHON_IS_RESIDENT));
+    return !strcmp(mpirun->at[i], PYTHON_IS_RESIDENT) ||
+           (i + 1 < mpirun->count && !strcmp(mpirun->at[i + 1], PYTHON_IS_RESIDENT));
 }
 
 static json_t *describe(const struct task_record *record)
@@ -39,7 +39,7 @@ static json_t *describe(const struct task_record *record)
         json_array_append_new(words, encode(record->arguments[i]));
     for (uint32_t i = 0; i < record->mpirun.count; i++)
         if (!is_own_option(&record->mpirun, i))
-            json_array_append_new(words, encode(record->mpirun.words[i]));
+            json_array_append_new(words, encode(record->mpirun.at[i]));
     return json_pack("{s:s, s:s, s:o}", "task", record->task, "kind",
                      task_kind_of(record)->is_plain ? "run" : record->program, "words", words);
 }
@@ -337,6 +337,6 @@ bool line_entry_apply(const json_t *words, struct task_record *record)
         replace_word(&record->arguments[i], json_array_get(words, at++));
     for (uint32_t i = 0; i < record->mpirun.count; i++)
         if (!is_own_option(&record->mpirun, i))
-            replace_word(&record->mpirun.words[i], json_array_get(words, at++));
+            replace_word(&record->mpirun.at[i], json_array_get(words, at++));
     return true;
 }

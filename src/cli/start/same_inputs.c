@@ -62,7 +62,7 @@ static void add_command(struct inputs *inputs, const struct task_record *record)
 
 /* Variables that say how a program runs, such as its threads or network, may change as its hosts
  * may. */
-static void add_variables(struct inputs *inputs, const struct task_words *mpirun)
+static void add_variables(struct inputs *inputs, const struct texts *mpirun)
 {
     static const char *const of_the_machine[] = {
         "PATH=", "LD_",   "OMP_",    "KMP_",        "GOMP_",   "MKL_", "OPENBLAS_",
@@ -71,7 +71,7 @@ static void add_variables(struct inputs *inputs, const struct task_words *mpirun
     char text[PATH_MAX];
     struct words variables = words_start(text, sizeof text);
     for (uint32_t i = 1; i < mpirun->count; i++) {
-        const char *option = mpirun->words[i - 1], *word = mpirun->words[i];
+        const char *option = mpirun->at[i - 1], *word = mpirun->at[i];
         if ((!strcmp(option, "-x") || !strcmp(option, "--x")) && strchr(word, '=') &&
             !begins_with_any(word, of_the_machine))
             words_add(&variables, "%s%s", variables.used > 0 ? " " : "", word);

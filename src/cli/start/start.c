@@ -340,7 +340,7 @@ static int open_task(const struct launch_options *options, struct task_record *r
     kept.agent = paths->agent ? (char *)"ssh" : kept.agent;
     kept.options = launch_options_list(options, record, SPAN_TASK);
     code = rundir_open_owned(base, record->task, again ? NULL : &kept, rundir, error);
-    task_words_clear(&kept.options);
+    texts_clear(&kept.options);
     if (code == ONWARD_OK)
         code = job_outputs_open(options, record, paths->job_line, *rundir, false, error);
     if (code == ONWARD_OK && paths->job_line->book.continues) /* Named outputs may be back. */

@@ -23,15 +23,15 @@
 static int read_record(struct mpirun_line *line, const struct task_record *record,
                        struct error *error)
 {
-    struct word_list words = {.count = 0};
+    struct texts words = {.count = 0};
     if (!task_kind_of(record)->has_mpirun_line)
         return ONWARD_OK;
     for (uint32_t i = 0; i < record->mpirun.count; i++)
-        line_add(line, &words, record->mpirun.words[i]);
+        line_add(line, &words, record->mpirun.at[i]);
     for (uint32_t i = 0; i < (task_kind_of(record)->is_plain ? record->argument_count : 1); i++)
         line_add(line, &words, record->arguments[i]);
-    int code = line_read(line, words.words, words.count, error);
-    free(words.words);
+    int code = line_read(line, words.at, words.count, error);
+    free(words.at);
     return code;
 }
 
@@ -42,7 +42,7 @@ static int prepare_ranks(struct mpirun_line *line, struct error *error)
     int code = python_prepare_ranks(error);
     for (uint32_t i = 0; code == ONWARD_OK && getenv(PYTHON_RANKS) && i < line->variables.count;
          i++) {
-        char **word = &line->variables.words[i];
+        char **word = &line->variables.at[i];
         if (begins_with(*word, name))
             *word = line_format(line, "%s:%s", *word, getenv("PYTHONPATH"));
     }
@@ -55,13 +55,13 @@ int start_line_read(struct mpirun_line *line, const struct launch_options *optio
 {
     int code = read_record(line, record, error);
     if (code == ONWARD_OK && task_kind_of(record)->links_library) {
-        python_take_variables(line->variables.words, line->variables.count);
+        python_take_variables(line->variables.at, line->variables.count);
         python_prepare(record->arguments, record->argument_count);
         code = prepare_ranks(line, error);
     }
     if (code != ONWARD_OK)
         return code;
-    line_add_raw(line, options->mpirun_arguments.words, options->mpirun_arguments.count);
+    line_add_raw(line, &options->mpirun_arguments);
     if (line->program_count > 1) {
         /* Earlier releases recorded the ranks of the first program as the task's workers. */
         uint32_t all =
@@ -79,7 +79,7 @@ bool start_line_allows_resident(const struct mpirun_line *line)
 {
     static const char *const valued[] = {"-x", "--tune", "--prefix", "--with-ft", NULL};
     for (uint32_t i = 0; i < line->passed.count; i++) {
-        const char *word = line->passed.words[i];
+        const char *word = line->passed.at[i];
         if (ends_with(word, "mca"))
             i += 2;
         else if (is_one_of(word, valued))
@@ -122,8 +122,8 @@ static bool names_own_path(const struct mpirun_line *line)
 {
     bool is_named = false;
     for (uint32_t i = 0; i < line->passed.count; i++)
-        is_named |= begins_with(line->passed.words[i], "PATH=") ||
-                    strcmp(line->passed.words[i], "--prefix") == 0;
+        is_named |=
+            begins_with(line->passed.at[i], "PATH=") || strcmp(line->passed.at[i], "--prefix") == 0;
     return is_named;
 }
 

@@ -87,10 +87,10 @@ void successor_write_charter(struct succession *succession, const struct launch_
     struct launch_options kept = *options;
     if (kept.supervise.job.follows_limit) /* A successor asks the batch system itself. */
         kept.supervise.end_time_s = 0;
-    struct task_words words = launch_options_list(&kept, record, SPAN_START);
+    struct texts words = launch_options_list(&kept, record, SPAN_START);
     for (uint32_t i = 0; i < words.count; i++)
-        add(list, words.words[i]);
-    task_words_clear(&words);
+        add(list, words.at[i]);
+    texts_clear(&words);
     if (!batch_now())
         return;
     share_output(succession->charter, "output", STDOUT_FILENO);

@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "base/match.h"
+#include "base/texts.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/verbs/verb.h"
-#include "launch/job_step/texts.h"
 #include "launch/programs/find.h"
 #include "launch/programs/library_use.h"
 

@@ -81,7 +81,7 @@ static bool discovery_is_recorded(const struct launch_options *options, const ch
         rundir_open(base, task, NULL, &rundir, NULL) == ONWARD_OK &&
         rundir_read_task(rundir, &record, NULL) == ONWARD_OK) {
         for (uint32_t i = 0; i < record.mpirun.count; i++)
-            is_recorded |= strcmp(record.mpirun.words[i], PYTHON_IS_RESIDENT) == 0;
+            is_recorded |= strcmp(record.mpirun.at[i], PYTHON_IS_RESIDENT) == 0;
         task_record_clear(&record);
     }
     rundir_close(rundir);
@@ -306,7 +306,7 @@ static int find_programs(struct run_input *input, bool *is_linked, struct error 
     do {
         if (directory && access(line_format(line, "%s/.", directory), X_OK) != 0)
             mpirun_refuse("--wdir %s: %m", directory);
-        int code = find_as_mpirun(line, &line->programs.words[at], directory, path, error);
+        int code = find_as_mpirun(line, &line->programs.at[at], directory, path, error);
         if (code != ONWARD_OK)
             return code;
         if (input->is_plain || !library_is_used(path))
@@ -338,13 +338,13 @@ static void record_variable(struct mpirun_line *line, const char *pair)
 /* In a job the record has the name of the line's task, and the words for its ranks. */
 static struct task_record make_record(const struct run_input *input)
 {
-    const struct word_list *programs = &input->line.programs;
-    const char *script = python_program(programs->words, programs->count);
+    const struct texts *programs = &input->line.programs;
+    const char *script = python_program(programs->at, programs->count);
     struct task_record record = new_task(&input->launch, input->is_plain ? "plain" : "run",
-                                         script ? script : programs->words[0]);
-    record.arguments = programs->words;
+                                         script ? script : programs->at[0]);
+    record.arguments = programs->at;
     record.argument_count = programs->count;
-    record.mpirun = (struct task_words){input->line.recorded.words, input->line.recorded.count};
+    record.mpirun = input->line.recorded;
     record.plain = input->plain;
     job_line_find(&input->launch, &record, false);
     return record;
@@ -356,8 +356,8 @@ static bool find_module(struct run_input *input)
     struct mpirun_line *line = &input->line;
     if (input->ranks)
         record_variable(line, line_format(line, PYTHON_RANKS "=%s", input->ranks));
-    python_take_variables(line->variables.words, line->variables.count);
-    if (python_program(line->programs.words, line->programs.count))
+    python_take_variables(line->variables.at, line->variables.count);
+    if (python_program(line->programs.at, line->programs.count))
         return true;
     struct task_record record = make_record(input);
     if (discovery_is_recorded(&input->launch, record.task)) {
@@ -405,7 +405,7 @@ static void mention_recipe(const struct run_input *input)
 {
     static struct recipe_use use;
     struct error error;
-    use.words = (char *const *)input->line.programs.words;
+    use.words = (char *const *)input->line.programs.at;
     use.word_count = input->line.programs.count;
     if (input->is_plain && !input->launch.quiet && !*input->plain.restart_command &&
         recipe_find(&use, 0, NULL, &error) == ONWARD_OK && use.recipe)

@@ -169,3 +169,24 @@ json_t *channel_list_variables(void)
             json_array_append_new(list, channel_encode(*each, strlen(*each)));
     return list;
 }
+
+json_t *texts_encode(const struct texts *texts)
+{
+    json_t *array = json_array();
+    for (uint32_t i = 0; i < texts->count; i++)
+        json_array_append_new(array, channel_encode(texts->at[i], strlen(texts->at[i])));
+    return array;
+}
+
+struct texts texts_decode(const json_t *array)
+{
+    struct texts texts = {.at = NULL};
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        char *text = channel_decode(json_array_get(array, i), NULL);
+        texts.lacks_memory |= !text;
+        if (text)
+            texts_add(&texts, "%s", text);
+        free(text);
+    }
+    return texts;
+}

@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/texts.h"
+
 struct channel_buffer {
     char *bytes;
     size_t begin, end, room;
@@ -39,6 +41,9 @@ json_t *channel_take(struct channel *channel, char *stray, size_t stray_bytes);
  * a NUL-terminated copy that the caller frees, or NULL. size may be NULL. */
 json_t *channel_encode(const char *bytes, size_t size);
 char *channel_decode(const json_t *text, size_t *size);
+/* The texts as an array of JSON, which carries any bytes, and back. */
+json_t *texts_encode(const struct texts *texts);
+struct texts texts_decode(const json_t *array);
 
 /* Lists this process's ONWARD_ variables, each an encoded NAME=VALUE. Every start of mpirun and of
  * resident programs brings them anew; mpirun's -x would hold for only one of several programs. */

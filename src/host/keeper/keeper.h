@@ -102,11 +102,8 @@ void job_steps_obey(struct keeper *keeper, const json_t *order);
 /* Kills the job steps that have ended. Returns whether none of their processes is left. */
 bool job_steps_kill(const struct keeper *keeper, double limit_s);
 
-/* Each returns a NULL-terminated list for orders_free_words, or NULL. The second has the keeper's
- * variables and then the given ones, with only the last of each name. */
-char **orders_decode_words(const json_t *list);
-char **orders_merge_environment(const json_t *given);
-void orders_free_words(char **words);
+/* Returns the keeper's variables and then the given ones, with only the last of each name. */
+struct texts orders_merge_environment(const json_t *given);
 
 /* Sends the stack of each process that the order names. Takes up to 1.5 s. */
 void stacks_send(struct keeper *keeper, const json_t *order);

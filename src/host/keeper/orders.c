@@ -267,46 +267,17 @@ static void survey(struct keeper *keeper, const json_t *order)
                                 json_is_true(json_object_get(order, "ends"))));
 }
 
-void orders_free_words(char **words)
+struct texts orders_merge_environment(const json_t *given)
 {
-    for (char **each = words; each && *each; each++)
-        free(*each);
-    free(words);
-}
-
-char **orders_decode_words(const json_t *list)
-{
-    char **words = calloc(json_array_size(list) + 1, sizeof *words);
-    for (size_t i = 0; words && i < json_array_size(list); i++) {
-        if ((words[i] = channel_decode(json_array_get(list, i), NULL)) != NULL)
-            continue;
-        orders_free_words(words);
-        return NULL;
+    struct texts pairs = texts_decode(given), merged = {.lacks_memory = pairs.lacks_memory};
+    texts_add_all(&merged, environ);
+    for (uint32_t i = 0; i < pairs.count; i++) {
+        char *value = pairs.at[i];
+        const char *name = strsep(&value, "=");
+        if (value)
+            texts_set(&merged, name, "%s", value);
     }
-    return words;
-}
-
-char **orders_merge_environment(const json_t *given)
-{
-    size_t own = 0, count = 0;
-    while (environ[own])
-        own++;
-    size_t all = own + json_array_size(given);
-    char **merged = calloc(all + 1, sizeof *merged);
-    for (size_t i = 0; merged && i < all; i++) {
-        char *pair =
-            i < own ? strdup(environ[i]) : channel_decode(json_array_get(given, i - own), NULL);
-        if (!pair) {
-            orders_free_words(merged);
-            return NULL;
-        }
-        size_t at = i < own ? count : 0, name_bytes = strcspn(pair, "=") + 1;
-        while (at < count && strncmp(merged[at], pair, name_bytes) != 0)
-            at++;
-        count += at == count;
-        free(merged[at]);
-        merged[at] = pair;
-    }
+    texts_clear(&pairs);
     return merged;
 }
 
@@ -335,9 +306,9 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
              named ? strtoll(named + sizeof key - 1, NULL, 10) : 0);
     char *const arguments[] = {(char *)"env", incarnation, (char *)find_shell(),
                                (char *)"-c",  command,     NULL};
-    char **environment = orders_merge_environment(json_object_get(order, "environment"));
+    struct texts environment = orders_merge_environment(json_object_get(order, "environment"));
     struct child_plan plan = {.arguments = arguments,
-                              .environment = environment,
+                              .environment = environment.at,
                               .input = CHILD_NULL,
                               .output = keeper->daemon_output[1],
                               .error_output = CHILD_TO_OUTPUT,
@@ -347,7 +318,7 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
     struct error error = {.text = "out of memory"};
     struct child child;
     json_int_t caller = number(order, "caller");
-    if (command && environment && child_launch(&child, &plan, &error) == ONWARD_OK) {
+    if (command && !environment.lacks_memory && child_launch(&child, &plan, &error) == ONWARD_OK) {
         int entry = 0;
         while (entry < KEEPER_DAEMONS - 1 && keeper->daemons[entry].child.pid > 0)
             entry++;
@@ -358,7 +329,7 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
         tell_daemon_end(keeper, caller, NOT_EXECUTED);
     }
     free(command);
-    orders_free_words(environment);
+    texts_clear(&environment);
 }
 
 void orders_reap(struct keeper *keeper)
@@ -379,11 +350,11 @@ void orders_reap(struct keeper *keeper)
 
 static void open_programs(struct keeper *keeper, const json_t *order)
 {
-    char **arguments = orders_decode_words(json_object_get(order, "arguments"));
-    char **environment = orders_merge_environment(json_object_get(order, "environment"));
+    struct texts arguments = texts_decode(json_object_get(order, "arguments"));
+    struct texts environment = orders_merge_environment(json_object_get(order, "environment"));
     char *directory = channel_decode(json_object_get(order, "directory"), NULL);
-    struct programs_settings settings = {.arguments = arguments,
-                                         .environment = environment,
+    struct programs_settings settings = {.arguments = arguments.at,
+                                         .environment = environment.at,
                                          .directory = directory,
                                          .address =
                                              json_string_value(json_object_get(order, "address")),
@@ -392,13 +363,13 @@ static void open_programs(struct keeper *keeper, const json_t *order)
                                          .warn = send_warning,
                                          .accuse = send_accusation};
     struct error error = {.text = "the programs cannot be started: out of memory"};
-    if (arguments && arguments[0] && environment && settings.address &&
+    if (texts_are_whole(&arguments) && !environment.lacks_memory && settings.address &&
         programs_open(&settings, &keeper->programs, &error) == ONWARD_OK)
         setenv(KEEPER_VARIABLE, settings.address, 1); /* for the relays below the daemons */
     else
         send_warning(keeper, error.text);
-    orders_free_words(arguments);
-    orders_free_words(environment);
+    texts_clear(&arguments);
+    texts_clear(&environment);
     free(directory);
 }
 
@@ -419,16 +390,17 @@ static void run_programs(struct keeper *keeper, const json_t *order)
 /* A host without a preloader only starts its ranks more slowly. */
 static void run_preloader(struct keeper *keeper, const json_t *order)
 {
-    char **arguments = orders_decode_words(json_object_get(order, "arguments"));
+    struct texts arguments = texts_decode(json_object_get(order, "arguments"));
     char *directory = channel_decode(json_object_get(order, "directory"), NULL);
-    struct child_plan plan = {.arguments = arguments,
+    struct child_plan plan = {.arguments = arguments.at,
                               .directory = directory,
                               .input = CHILD_NULL,
                               .output = CHILD_NULL,
                               .error_output = CHILD_NULL};
-    if ((!keeper->preloader.pid || child_await(&keeper->preloader, 0)) && arguments && arguments[0])
+    if ((!keeper->preloader.pid || child_await(&keeper->preloader, 0)) &&
+        texts_are_whole(&arguments))
         child_launch(&keeper->preloader, &plan, NULL);
-    orders_free_words(arguments);
+    texts_clear(&arguments);
     free(directory);
 }
 

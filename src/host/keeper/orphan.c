@@ -47,25 +47,26 @@ static void start_successor(struct keeper *keeper)
     snprintf(text, sizeof text, "%" PRId64 " %" PRId64 " %d", orphan->won.lineage, orphan->won.term,
              (int)orphan->errand);
     bool is_set = setenv(SUCCESSOR_VARIABLE, text, 1) == 0;
-    char **arguments = orders_decode_words(json_object_get(orphan->charter, "arguments"));
-    char **environment = orders_merge_environment(json_object_get(orphan->charter, "environment"));
+    struct texts arguments = texts_decode(json_object_get(orphan->charter, "arguments"));
+    struct texts environment =
+        orders_merge_environment(json_object_get(orphan->charter, "environment"));
     unsetenv(SUCCESSOR_VARIABLE);
-    struct child_plan plan = {.arguments = arguments,
-                              .environment = environment,
+    struct child_plan plan = {.arguments = arguments.at,
+                              .environment = environment.at,
                               .input = CHILD_NULL,
                               .output = open_output(keeper, "output"),
                               .error_output = open_output(keeper, "error_output"),
                               .own_session = true,
                               .outlives_parent = true};
-    if (is_set && arguments && arguments[0] && environment &&
+    if (is_set && texts_are_whole(&arguments) && !environment.lacks_memory &&
         child_launch(&orphan->successor, &plan, &error) == ONWARD_OK)
         child_spare(orphan->successor.pid);
     else
         dprintf(plan.error_output, "onward: no launcher could take over: %s\n", error.text);
     wire_close(&plan.output);
     wire_close(&plan.error_output);
-    orders_free_words(arguments);
-    orders_free_words(environment);
+    texts_clear(&arguments);
+    texts_clear(&environment);
 }
 
 static void access_lease(void *context)

@@ -21,6 +21,4 @@ liblaunch_la_SOURCES += \
 	src/launch/job_step/step_record.c \
 	src/launch/job_step/step_record.h \
 	src/launch/job_step/step_start.c \
-	src/launch/job_step/step_start.h \
-	src/launch/job_step/texts.c \
-	src/launch/job_step/texts.h
+	src/launch/job_step/step_start.h

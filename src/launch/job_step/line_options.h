@@ -2,8 +2,8 @@
 #ifndef LAUNCH_LINE_OPTIONS_H
 #define LAUNCH_LINE_OPTIONS_H
 
+#include "base/texts.h"
 #include "launch/job_step/site_launcher.h"
-#include "launch/job_step/texts.h"
 
 struct line_option {
     enum option_role role;

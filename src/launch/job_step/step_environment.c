@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/match.h"
+#include "host/keeper/channel.h"
 
 #define KEPT_VARIABLE "ONWARD_USERS_VARIABLES"
 

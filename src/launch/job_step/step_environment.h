@@ -7,7 +7,7 @@
 #define LAUNCH_STEP_ENVIRONMENT_H
 
 #include "base/error.h"
-#include "launch/job_step/texts.h"
+#include "base/texts.h"
 
 /* Call this before onward sets any variable, and not in a successor. */
 int step_environment_keep(struct error *error);

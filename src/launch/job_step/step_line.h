@@ -5,8 +5,8 @@
 #ifndef LAUNCH_STEP_LINE_H
 #define LAUNCH_STEP_LINE_H
 
+#include "base/texts.h"
 #include "launch/job_step/site_launcher.h"
-#include "launch/job_step/texts.h"
 
 struct step_line_plan {
     const struct site_launcher *launcher;

@@ -3,7 +3,7 @@
 #ifndef LAUNCH_STEP_RECIPE_H
 #define LAUNCH_STEP_RECIPE_H
 
-#include "launch/job_step/texts.h"
+#include "base/texts.h"
 #include "launch/recipe/recipe_run.h"
 
 struct job_step;

@@ -6,6 +6,7 @@
 
 #include "base/job_step.h"
 #include "base/words.h"
+#include "host/keeper/channel.h"
 #include "launch/follow/event.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"

@@ -4,9 +4,9 @@
 
 #include <limits.h>
 
+#include "base/texts.h"
 #include "launch/hosts/places.h"
 #include "launch/job_step/layout.h"
-#include "launch/job_step/texts.h"
 
 struct step_record {
     struct layout layout;

@@ -22,9 +22,9 @@ static const char *variable(const struct mpirun_line *line, const char *name)
 {
     size_t length = strlen(name);
     for (uint32_t i = line->variables.count; i > 0; i--)
-        if (begins_with(line->variables.words[i - 1], name) &&
-            line->variables.words[i - 1][length] == '=')
-            return line->variables.words[i - 1] + length + 1;
+        if (begins_with(line->variables.at[i - 1], name) &&
+            line->variables.at[i - 1][length] == '=')
+            return line->variables.at[i - 1] + length + 1;
     const char *value = getenv(name);
     return value ? value : "";
 }
@@ -91,7 +91,7 @@ static void report(const char *sets)
 }
 
 /* Spares that find no cores of their own get those of the workers that they replace. */
-static int export_sets(struct mpirun_line *line, const struct word_list *options,
+static int export_sets(struct mpirun_line *line, const struct texts *options,
                        struct cores_request request, const struct command_settings *command,
                        struct error *error)
 {
@@ -116,8 +116,8 @@ static bool try_sets(struct mpirun_line *line, const char *option, char *value,
                      struct cores_request request, const struct command_settings *command)
 {
     char *words[] = {(char *)option, value};
-    return export_sets(line, &(struct word_list){words, option ? 2 : 0}, request, command, NULL) ==
-           ONWARD_OK;
+    return export_sets(line, &(struct texts){.at = words, .count = option ? 2 : 0}, request,
+                       command, NULL) == ONWARD_OK;
 }
 
 /* Slurm counts hardware threads as CPUs at most sites, so those are tried if cores are too few. */

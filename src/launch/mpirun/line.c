@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/grow.h"
 #include "base/match.h"
 #include "launch/mpirun/known_options.h"
 
@@ -22,22 +21,18 @@ struct given {
 
 struct reading {
     struct mpirun_line *line;
-    struct word_list words;   /* An app file adds its words at the end. */
-    struct word_list for_all; /* the variables of MPICH's -genv */
+    struct texts words;   /* An app file adds its words at the end. */
+    struct texts for_all; /* the variables of MPICH's -genv */
     uint32_t at;
     uint32_t ranks; /* of the program whose options are being read */
     bool has_app_file;
     struct error *error;
 };
 
-void line_add(struct mpirun_line *line, struct word_list *list, const char *word)
+void line_add(struct mpirun_line *line, struct texts *list, const char *word)
 {
-    char **grown = grow_by_one(list->words, list->count, sizeof *grown);
-    line->lacks_memory |= !grown;
-    if (!grown)
-        return;
-    list->words = grown;
-    list->words[list->count++] = (char *)word;
+    texts_borrow(list, word);
+    line->lacks_memory |= list->lacks_memory;
 }
 
 char *line_format(struct mpirun_line *line, const char *format, ...)
@@ -61,17 +56,17 @@ int line_check_memory(const struct mpirun_line *line, struct error *error)
                : ONWARD_OK;
 }
 
-static void add_given(struct mpirun_line *line, struct word_list *list, const struct given *given)
+static void add_given(struct mpirun_line *line, struct texts *list, const struct given *given)
 {
     for (int i = 0; i < given->count; i++)
         line_add(line, list, given->words[i]);
 }
 
-static bool has_given(const struct word_list *list, const struct given *given)
+static bool has_given(const struct texts *list, const struct given *given)
 {
     for (uint32_t at = 0; at + (uint32_t)given->count <= list->count; at++) {
         int same = 0;
-        while (same < given->count && !strcmp(list->words[at + (uint32_t)same], given->words[same]))
+        while (same < given->count && !strcmp(list->at[at + (uint32_t)same], given->words[same]))
             same++;
         if (same == given->count)
             return true;
@@ -219,13 +214,13 @@ static int take_for_job(struct reading *reading, const struct given *given)
 
 static int take_option(struct reading *reading)
 {
-    struct given given = {.typed = reading->words.words[reading->at]};
+    struct given given = {.typed = reading->words.at[reading->at]};
     const struct known_option *known = known_option(given.typed);
     if (!known)
         return refuse(reading, &given, "no such option of mpirun");
     if (known->use == USE_REFUSED)
         return refuse(reading, &given, known->why);
-    if (!take_given(reading->line, (const char *const *)reading->words.words, reading->words.count,
+    if (!take_given(reading->line, (const char *const *)reading->words.at, reading->words.count,
                     &reading->at, &given))
         return refuse(reading, &given,
                       known->value_count == 0   ? "expected no value"
@@ -244,7 +239,7 @@ static int take_option(struct reading *reading)
 /* Returns the next word, or NULL after the last. */
 static const char *peek(const struct reading *reading)
 {
-    return reading->at < reading->words.count ? reading->words.words[reading->at] : NULL;
+    return reading->at < reading->words.count ? reading->words.at[reading->at] : NULL;
 }
 
 static int take_options(struct reading *reading, uint32_t typed_count)
@@ -290,7 +285,7 @@ static int take_program(struct reading *reading, uint32_t typed_count)
 static void record_first(struct mpirun_line *line, uint32_t first_hosts)
 {
     for (uint32_t i = 0; line->hosts.count > first_hosts && i < first_hosts; i++) {
-        const struct given hosts = {.words = {"--host", line->hosts.words[i]}, .count = 2};
+        const struct given hosts = {.words = {"--host", line->hosts.at[i]}, .count = 2};
         add_given(line, &line->recorded, &hosts);
         add_given(line, &line->passed, &hosts);
     }
@@ -311,26 +306,27 @@ int line_read(struct mpirun_line *line, char *const *words, uint32_t count, stru
     int code = take_program(&reading, count);
     uint32_t first_hosts = line->hosts.count;
     while (code == ONWARD_OK && peek(&reading)) {
-        line_add(line, &line->programs, reading.words.words[reading.at++]);
+        line_add(line, &line->programs, reading.words.at[reading.at++]);
         for (uint32_t i = 0; i < reading.for_all.count; i++)
-            line_add(line, &line->programs, reading.for_all.words[i]);
+            line_add(line, &line->programs, reading.for_all.at[i]);
         code = take_program(&reading, count);
     }
-    free(reading.words.words);
-    free(reading.for_all.words);
+    free(reading.words.at);
+    free(reading.for_all.at);
     record_first(line, first_hosts);
     if (code == ONWARD_OK && line->first_ranks + line->later_ranks > LAUNCH_MAX_WORKERS)
         code = error_set(error, ONWARD_ERR_INPUT, "-n: expected at most 4096 ranks in all");
     return line->lacks_memory ? line_check_memory(line, error) : code;
 }
 
-void line_add_raw(struct mpirun_line *line, const char *const *words, uint32_t count)
+void line_add_raw(struct mpirun_line *line, const struct texts *raw)
 {
-    for (uint32_t at = 0; at < count;) {
+    const char *const *words = (const char *const *)raw->at;
+    for (uint32_t at = 0; at < raw->count;) {
         struct given given;
         uint32_t begin = at;
         const struct known_option *known = known_option(words[at]);
-        bool is_whole = known && take_given(line, words, count, &at, &given);
+        bool is_whole = known && take_given(line, words, raw->count, &at, &given);
         if (is_whole && known->use == USE_PLACEMENT) {
             add_given(line, &line->placement, &given);
             continue;
@@ -344,31 +340,31 @@ void line_add_raw(struct mpirun_line *line, const char *const *words, uint32_t c
 
 uint32_t line_next_program(const struct mpirun_line *line, uint32_t at, const char **directory)
 {
-    const struct word_list *list = &line->programs;
-    while (at < list->count && strcmp(list->words[at], ":") != 0)
+    const struct texts *list = &line->programs;
+    while (at < list->count && strcmp(list->at[at], ":") != 0)
         at++;
     *directory = NULL;
-    for (at++; at < list->count && list->words[at][0] == '-'; at += 2)
-        if (!strcmp(list->words[at], "--wdir"))
-            *directory = list->words[at + 1];
+    for (at++; at < list->count && list->at[at][0] == '-'; at += 2)
+        if (!strcmp(list->at[at], "--wdir"))
+            *directory = list->at[at + 1];
     return at < list->count ? at : 0;
 }
 
 bool line_places_by(const struct mpirun_line *line, const char *text)
 {
     for (uint32_t i = 0; i < line->placement.count; i++)
-        if (strcasestr(line->placement.words[i], text))
+        if (strcasestr(line->placement.at[i], text))
             return true;
     return false;
 }
 
 void line_clear(struct mpirun_line *line)
 {
-    struct word_list *lists[] = {&line->recorded,  &line->programs, &line->passed, &line->placement,
-                                 &line->variables, &line->hosts,    &line->owned};
+    struct texts *lists[] = {&line->recorded,  &line->programs, &line->passed, &line->placement,
+                             &line->variables, &line->hosts,    &line->owned};
     for (uint32_t i = 0; i < line->owned.count; i++)
-        free(line->owned.words[i]);
+        free(line->owned.at[i]);
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
-        free(lists[i]->words);
+        free(lists[i]->at);
     *line = (struct mpirun_line){.program_count = 0};
 }

@@ -11,22 +11,18 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "base/texts.h"
 #include "launch/hosts/command.h"
-
-struct word_list {
-    char **words;
-    uint32_t count;
-};
 
 /* A zeroed struct is an empty line. Its words are borrowed, or else owned by the line. */
 struct mpirun_line {
-    struct word_list recorded;  /* the options of the job and of the first program */
-    struct word_list programs;  /* the first program and all that follows it */
-    struct word_list passed;    /* the options that mpirun gets, but for `placement` */
-    struct word_list placement; /* the options that choose hosts and cores for the ranks */
-    struct word_list variables; /* NAME=VALUE for each -x of the first program */
-    struct word_list hosts;     /* the values of every --host */
-    struct word_list owned;
+    struct texts recorded;  /* the options of the job and of the first program */
+    struct texts programs;  /* the first program and all that follows it */
+    struct texts passed;    /* the options that mpirun gets, but for `placement` */
+    struct texts placement; /* the options that choose hosts and cores for the ranks */
+    struct texts variables; /* NAME=VALUE for each -x of the first program */
+    struct texts hosts;     /* the values of every --host */
+    struct texts owned;
     uint32_t program_count;
     uint32_t first_ranks, later_ranks; /* 0: not given */
     const char *host_file;             /* NULL: not given, like the next three */
@@ -39,7 +35,7 @@ struct mpirun_line {
 /* Reads `words` into an empty line. The caller calls line_clear, even after an error. */
 int line_read(struct mpirun_line *line, char *const *words, uint32_t count, struct error *error);
 /* Adds the words of --mpirun-arg. mpirun gets even those that onward does not know, or refuses. */
-void line_add_raw(struct mpirun_line *line, const char *const *words, uint32_t count);
+void line_add_raw(struct mpirun_line *line, const struct texts *raw);
 void line_clear(struct mpirun_line *line);
 
 /* Returns the index in line->programs of the program after the one at `at`, or 0 after the last.
@@ -61,7 +57,7 @@ int line_put_below(struct mpirun_line *line, const char *parent, struct command_
 
 /* line_add appends a word to any list, and line_format makes a word that the line owns. A lack of
  * memory only sets lacks_memory, which line_check_memory reports. */
-void line_add(struct mpirun_line *line, struct word_list *list, const char *word);
+void line_add(struct mpirun_line *line, struct texts *list, const char *word);
 char *line_format(struct mpirun_line *line, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 int line_check_memory(const struct mpirun_line *line, struct error *error);

@@ -6,24 +6,24 @@
 #include "launch/mpirun/trial.h"
 
 /* Returns the index of the value of this option or parameter, or 0. */
-static uint32_t find_value(const struct word_list *list, const char *name)
+static uint32_t find_value(const struct texts *list, const char *name)
 {
     for (uint32_t i = 0; i + 1 < list->count; i++)
-        if (!strcmp(list->words[i], name))
+        if (!strcmp(list->at[i], name))
             return i + 1;
     return 0;
 }
 
-static void remove_words(struct word_list *list, uint32_t at, uint32_t count)
+static void remove_words(struct texts *list, uint32_t at, uint32_t count)
 {
     list->count -= count;
-    memmove(list->words + at, list->words + at + count, (list->count - at) * sizeof *list->words);
+    memmove(list->at + at, list->at + at + count, (list->count + 1 - at) * sizeof *list->at);
 }
 
 bool line_take_flag(struct mpirun_line *line, const char *option)
 {
     for (uint32_t i = 0; i < line->passed.count; i++)
-        if (!strcmp(line->passed.words[i], option)) {
+        if (!strcmp(line->passed.at[i], option)) {
             remove_words(&line->passed, i, 1);
             return true;
         }
@@ -33,7 +33,7 @@ bool line_take_flag(struct mpirun_line *line, const char *option)
 /* A value is a list of components, or ^ and a list of those that are excluded. */
 static int fit_to_fault_tolerance(struct mpirun_line *line, struct error *error)
 {
-    char **words = line->passed.words;
+    char **words = line->passed.at;
     uint32_t pml = find_value(&line->passed, "pml"), coll = find_value(&line->passed, "coll");
     if (pml && (words[pml][0] == '^') == (strstr(words[pml], "ob1") != NULL))
         return error_set(error, ONWARD_ERR_INPUT,
@@ -51,7 +51,7 @@ static int fit_to_fault_tolerance(struct mpirun_line *line, struct error *error)
 }
 
 /* MPICH passes on every variable, and has another option for setting one. */
-static void add_for_hydra(struct mpirun_line *line, struct word_list *list, const char *pair)
+static void add_for_hydra(struct mpirun_line *line, struct texts *list, const char *pair)
 {
     const char *equals = strchr(pair, '=');
     if (!equals)
@@ -66,10 +66,10 @@ static void fit_to_hydra(struct mpirun_line *line)
     for (uint32_t at; (at = find_value(&line->passed, "-x")) > 0;)
         remove_words(&line->passed, at - 1, 2);
     for (uint32_t i = 0; i < line->variables.count; i++)
-        add_for_hydra(line, &line->passed, line->variables.words[i]);
+        add_for_hydra(line, &line->passed, line->variables.at[i]);
     uint32_t per_host = find_value(&line->placement, "--npernode");
     if (per_host)
-        line->placement.words[per_host - 1] = (char *)"-ppn";
+        line->placement.at[per_host - 1] = (char *)"-ppn";
 }
 
 int line_fit(struct mpirun_line *line, struct command_settings *command, struct error *error)
@@ -78,12 +78,12 @@ int line_fit(struct mpirun_line *line, struct command_settings *command, struct 
     if (command->dialect->is_hydra)
         fit_to_hydra(line);
     for (uint32_t i = 0; command->binding == BINDING_AS_GIVEN && i < line->placement.count; i++)
-        line_add(line, &line->passed, line->placement.words[i]);
+        line_add(line, &line->passed, line->placement.at[i]);
     if (line->directory && command->is_plain) {
         line_add(line, &line->passed, "-wdir");
         line_add(line, &line->passed, line->directory);
     }
-    command->mpirun_arguments = (const char *const *)line->passed.words;
+    command->mpirun_arguments = (const char *const *)line->passed.at;
     command->mpirun_argument_count = line->passed.count;
     return code == ONWARD_OK ? line_check_memory(line, error) : code;
 }
@@ -91,8 +91,8 @@ int line_fit(struct mpirun_line *line, struct command_settings *command, struct 
 int line_put_below(struct mpirun_line *line, const char *parent, struct command_settings *command,
                    struct error *error)
 {
-    struct word_list below = {.count = 0};
-    char **words = line->programs.words;
+    struct texts below = {.count = 0};
+    char **words = line->programs.at;
     bool in_options = true;
     for (uint32_t i = 0; i < line->programs.count; i++) {
         if (in_options && command->dialect->is_hydra && !strcmp(words[i], "-x")) {
@@ -108,8 +108,8 @@ int line_put_below(struct mpirun_line *line, const char *parent, struct command_
         }
         line_add(line, &below, words[i]);
     }
-    line_add(line, &line->owned, (char *)below.words);
-    command->program = (const char *const *)below.words;
+    line_add(line, &line->owned, (char *)below.at);
+    command->program = (const char *const *)below.at;
     command->program_count = below.count;
     command->later_ranks = line->later_ranks;
     /* PMIx 5.0.7 crashes at a second program if one of its own parameter files has a parameter of

@@ -45,7 +45,7 @@ int slots_of_named_hosts(struct mpirun_line *line, char **hosts, struct error *e
     struct hosts all = {.list = calloc(HOSTS_MAX, sizeof *all.list)};
     int code = all.list ? ONWARD_OK : error_set(error, ONWARD_ERR_MEMORY, "--host: out of memory");
     for (uint32_t i = 0; code == ONWARD_OK && i < line->hosts.count; i++) {
-        char *rest, *entry = strtok_r(line_format(line, "%s", line->hosts.words[i]), ",", &rest);
+        char *rest, *entry = strtok_r(line_format(line, "%s", line->hosts.at[i]), ",", &rest);
         code = add_named(&all, entry ? entry : "", error);
         while (code == ONWARD_OK && entry && (entry = strtok_r(NULL, ",", &rest)))
             code = add_named(&all, entry, error);
@@ -59,13 +59,13 @@ int slots_of_named_hosts(struct mpirun_line *line, char **hosts, struct error *e
 /* Returns N of a placement such as --npernode N or ppr:N:node, or 0. */
 static uint32_t given_per_host(const struct mpirun_line *line)
 {
-    const struct word_list *list = &line->placement;
+    const struct texts *list = &line->placement;
     for (uint32_t i = 0; i < list->count; i++) {
-        const char *word = list->words[i], *ppr = strcasestr(word, "ppr:");
+        const char *word = list->at[i], *ppr = strcasestr(word, "ppr:");
         char *end;
         if (!strcmp(word, "--pernode"))
             return 1;
-        if (i > 0 && !strcmp(list->words[i - 1], "--npernode"))
+        if (i > 0 && !strcmp(list->at[i - 1], "--npernode"))
             return (uint32_t)strtoul(word, NULL, 10);
         unsigned long count = strtoul(ppr ? ppr + 4 : word, &end, 10);
         if (!strncasecmp(end, ":node", 5))
@@ -77,8 +77,8 @@ static uint32_t given_per_host(const struct mpirun_line *line)
 static bool has_value(const struct mpirun_line *line, const char *option, const char *beginning)
 {
     for (uint32_t i = 1; i < line->placement.count; i++)
-        if (!strcmp(line->placement.words[i - 1], option) &&
-            !strncasecmp(line->placement.words[i], beginning, strlen(beginning)))
+        if (!strcmp(line->placement.at[i - 1], option) &&
+            !strncasecmp(line->placement.at[i], beginning, strlen(beginning)))
             return true;
     return false;
 }

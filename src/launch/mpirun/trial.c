@@ -57,12 +57,12 @@ static int run(const struct command_settings *command, struct command_settings t
     return code;
 }
 
-static int explain(const struct word_list *options, struct error *error)
+static int explain(const struct texts *options, struct error *error)
 {
     char given[256], reason[REASON_BYTES], *rest;
     struct words words = words_start(given, sizeof given);
     for (uint32_t i = 0; i < options->count; i++)
-        words_add(&words, "%s%s", i ? " " : "", options->words[i]);
+        words_add(&words, "%s%s", i ? " " : "", options->at[i]);
     words = words_start(reason, sizeof reason);
     for (char *word = strtok_r(result.output, " \t\n", &rest); word;
          word = strtok_r(NULL, " \t\n", &rest))
@@ -73,7 +73,7 @@ static int explain(const struct word_list *options, struct error *error)
                      *reason ? reason : " it gave no reason");
 }
 
-int trial_place(const struct command_settings *command, const struct word_list *options,
+int trial_place(const struct command_settings *command, const struct texts *options,
                 uint32_t rank_count, struct trial *trial, struct error *error)
 {
     static const char script[] = "while read -r key cpus; do [ $key != Cpus_allowed_list: ] || "
@@ -81,15 +81,14 @@ int trial_place(const struct command_settings *command, const struct word_list *
     static const char *const program[] = {"sh", "-c", script};
     char mark[16];
     struct words sets = words_start(trial->sets, sizeof trial->sets);
-    int code =
-        run(command,
-            (struct command_settings){.rank_count = rank_count,
-                                      .binding = BINDING_AS_GIVEN,
-                                      .mpirun_arguments = (const char *const *)options->words,
-                                      .mpirun_argument_count = options->count,
-                                      .program = program,
-                                      .program_count = 3},
-            error);
+    int code = run(command,
+                   (struct command_settings){.rank_count = rank_count,
+                                             .binding = BINDING_AS_GIVEN,
+                                             .mpirun_arguments = (const char *const *)options->at,
+                                             .mpirun_argument_count = options->count,
+                                             .program = program,
+                                             .program_count = 3},
+                   error);
     for (trial->rank_count = 0; code == ONWARD_OK; trial->rank_count++) {
         int length = snprintf(mark, sizeof mark, "@%u;", trial->rank_count);
         const char *found = strstr(result.output, mark);

@@ -14,7 +14,7 @@ struct trial {
 
 /* Runs so many ranks with these options, or as many as mpirun chooses for a rank_count of 0. Of
  * `command`, only the facts about mpirun are used. An error has mpirun's reason. */
-int trial_place(const struct command_settings *command, const struct word_list *options,
+int trial_place(const struct command_settings *command, const struct texts *options,
                 uint32_t rank_count, struct trial *trial, struct error *error);
 
 /* Returns whether a signal kills mpirun when it starts two programs. */

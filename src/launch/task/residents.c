@@ -78,7 +78,7 @@ static json_t *list_environment(const struct task *task, uint32_t host)
     const struct place *place = &task->places->list[host];
     json_t *list = channel_list_variables();
     for (uint32_t i = 0; i < task->settings->variables->count; i++)
-        add(list, task->settings->variables->words[i]);
+        add(list, task->settings->variables->at[i]);
     snprintf(text, sizeof text, "ONWARD_START=%lld",
              (long long)task->starts.count + (task->supervisor.state == TASK_WARMING));
     add(list, text);

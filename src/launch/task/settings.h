@@ -53,7 +53,7 @@ struct supervise_settings {
         const char *relay; /* the path of onward-relay if the program is resident, or NULL */
         const char *const *preloader;   /* a command that each keeper runs beside mpirun, or NULL */
     } residents;                        /* These processes outlive mpirun. */
-    const struct word_list *variables;  /* NAME=VALUE from -x, for resident programs */
+    const struct texts *variables;      /* NAME=VALUE from -x, for resident programs */
     const struct plain_settings *plain; /* NULL if the program uses libonward */
     const struct job_step_settings *job_step; /* NULL unless the site's launcher starts the ranks */
     const struct viewer *viewer;

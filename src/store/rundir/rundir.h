@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "base/texts.h"
 #include "store/io/file.h"
 #include "store/rundir/task_kind.h"
 
@@ -60,11 +61,6 @@ struct task_plain {
     char *final_statuses; /* N,...: a program that ends with one of them is not started again */
 };
 
-struct task_words {
-    char **words;
-    uint32_t count;
-};
-
 /* task.yaml: all that `onward resume` needs to start the task again. An unset text is "" or NULL.
  */
 struct task_record {
@@ -87,10 +83,10 @@ struct task_record {
     char *verify;   /* auto (the default), off or N */
     struct task_lost_hosts lost_hosts;
     struct task_plain plain;
-    struct task_words mpirun;  /* the options of mpirun that `onward run` was given */
-    struct task_words options; /* options.yaml: kept options without a field, as --NAME=VALUE */
-    char *created;             /* RFC 3339 */
-    char *version;             /* onward's version */
+    struct texts mpirun;  /* the options of mpirun that `onward run` was given */
+    struct texts options; /* options.yaml: kept options without a field, as --NAME=VALUE */
+    char *created;        /* RFC 3339 */
+    char *version;        /* onward's version */
 };
 
 /* A task ID consists of letters, digits and . _ -, and does not start with . or -. */
@@ -136,7 +132,6 @@ int rundir_update_task(const struct rundir *rundir, uint32_t subtask_count, int6
 int rundir_update_command(const struct rundir *rundir, const struct task_record *record,
                           struct error *error);
 void task_record_clear(struct task_record *record);
-void task_words_clear(struct task_words *list);
 /* Returns where struct task_record holds this key of task.yaml, or NULL for an unknown key. */
 const struct record_field *task_record_field(const char *key);
 const struct task_kind *task_kind_of(const struct task_record *record);

@@ -41,14 +41,14 @@ static const struct record_field task_fields[] = {
     {"restart_file", RECORD_TEXT, AT(plain.restart_file)},
     {"done_file", RECORD_TEXT, AT(plain.done_file)},
     {"no_restart_on", RECORD_TEXT, AT(plain.final_statuses), .is_new = true},
-    {"mpirun_options", RECORD_TEXTS, AT(mpirun.words), COUNTED_BY(mpirun.count), .is_new = true},
+    {"mpirun_options", RECORD_TEXTS, AT(mpirun.at), COUNTED_BY(mpirun.count), .is_new = true},
     {"created", RECORD_TEXT, AT(created), .is_needed = true},
     {"version", RECORD_TEXT, AT(version), .is_needed = true},
     {.key = NULL}};
 
 /* These have a file of their own, because such a program refuses an unknown key in task.yaml. */
 static const struct record_field option_fields[] = {
-    {"options", RECORD_TEXTS, AT(options.words), COUNTED_BY(options.count), .is_needed = true},
+    {"options", RECORD_TEXTS, AT(options.at), COUNTED_BY(options.count), .is_needed = true},
     {.key = NULL}};
 
 const struct record_field *task_record_field(const char *key)
@@ -156,11 +156,10 @@ static bool has_same_command(const struct task_record *one, const struct task_re
     return same;
 }
 
-static bool has_same_options(const struct task_words *one, const struct task_words *other)
+static bool has_same_options(const struct texts *one, const struct texts *other)
 {
     uint32_t same = 0;
-    while (same < one->count && same < other->count &&
-           !strcmp(one->words[same], other->words[same]))
+    while (same < one->count && same < other->count && !strcmp(one->at[same], other->at[same]))
         same++;
     return same == one->count && same == other->count;
 }
@@ -188,17 +187,9 @@ int rundir_update_command(const struct rundir *rundir, const struct task_record 
     return code;
 }
 
-void task_words_clear(struct task_words *list)
-{
-    while (list->count > 0)
-        free(list->words[--list->count]);
-    free(list->words);
-    list->words = NULL;
-}
-
 void task_record_clear(struct task_record *record)
 {
-    task_words_clear(&record->options);
+    texts_clear(&record->options);
     record_clear(task_fields, record);
     memset(record, 0, sizeof *record);
 }

@@ -65,7 +65,7 @@ START_TEST(reads_more_options)
     ck_assert(options.supervise.hang_s == 30);
     ck_assert_str_eq(options.inject, "kill:worker=2@step=300");
     ck_assert_uint_eq(options.mpirun_arguments.count, 2);
-    ck_assert_str_eq(options.mpirun_arguments.words[1], "b");
+    ck_assert_str_eq(options.mpirun_arguments.at[1], "b");
     ck_assert(options.json);
 }
 END_TEST
@@ -235,7 +235,7 @@ static void start_new(struct launcher *launcher, const char *base)
     struct task_record kept = launcher->record;
     kept.options = launch_options_list(&launcher->options, &kept, SPAN_TASK);
     ck_assert_msg(rundir_open(base, "t", &kept, &rundir, &error) == ONWARD_OK, "%s", error.text);
-    task_words_clear(&kept.options);
+    texts_clear(&kept.options);
     rundir_close(rundir);
 }
 
@@ -267,16 +267,15 @@ static void take_over(struct launcher *successor, const struct launcher *lost, c
 /* Returns whether the launcher has this value of the option, and no other. */
 static bool has(const struct launcher *launcher, const char *name, const char *value)
 {
-    struct task_words all =
-        launch_options_list(&launcher->options, &launcher->record, SPAN_COMMAND);
+    struct texts all = launch_options_list(&launcher->options, &launcher->record, SPAN_COMMAND);
     size_t length = strlen(name);
     int same = 0, others = 0;
     for (uint32_t i = 0; i < all.count; i++) {
-        const char *word = all.words[i] + 2;
+        const char *word = all.at[i] + 2;
         if (strcspn(word, "=") == length && !strncmp(word, name, length))
             ++*(!value || !strcmp(word + length + 1, value) ? &same : &others);
     }
-    task_words_clear(&all);
+    texts_clear(&all);
     return same == 1 && others == 0;
 }
 

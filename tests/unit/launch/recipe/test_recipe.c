@@ -6,8 +6,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/texts.h"
 #include "base/words.h"
-#include "launch/job_step/texts.h"
 #include "launch/recipe/output_cut.h"
 #include "launch/recipe/recipe_file.h"
 #include "launch/recipe/recipe_find.h"

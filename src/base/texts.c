@@ -1,31 +1,50 @@
 /* texts.c - see texts.h. */
-#include "launch/job_step/texts.h"
+#include "base/texts.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "host/keeper/channel.h"
+static bool append(struct texts *texts, char *text)
+{
+    char **grown = realloc(texts->at, (texts->count + 2) * sizeof *grown);
+    texts->lacks_memory |= !grown;
+    if (!grown)
+        return false;
+    texts->at = grown;
+    grown[texts->count++] = text;
+    grown[texts->count] = NULL;
+    return true;
+}
 
 void texts_add(struct texts *texts, const char *format, ...)
 {
     va_list arguments;
-    char **grown = realloc(texts->at, (texts->count + 2) * sizeof *grown);
+    char *text;
     va_start(arguments, format);
-    bool has_text = grown && vasprintf(&grown[texts->count], format, arguments) >= 0;
+    if (vasprintf(&text, format, arguments) < 0)
+        texts->lacks_memory = true;
+    else if (!append(texts, text))
+        free(text);
     va_end(arguments);
-    texts->lacks_memory |= !has_text;
-    if (!grown)
-        return;
-    texts->at = grown;
-    texts->count += has_text;
-    grown[texts->count] = NULL;
+}
+
+void texts_add_all(struct texts *texts, char *const *more)
+{
+    while (*more)
+        texts_add(texts, "%s", *more++);
+}
+
+void texts_borrow(struct texts *texts, const char *text)
+{
+    texts->borrows = true;
+    append(texts, (char *)text);
 }
 
 void texts_clear(struct texts *texts)
 {
-    for (uint32_t i = 0; i < texts->count; i++)
+    for (uint32_t i = 0; !texts->borrows && i < texts->count; i++)
         free(texts->at[i]);
     free(texts->at);
     *texts = (struct texts){.at = NULL};
@@ -66,25 +85,4 @@ void texts_set(struct texts *texts, const char *name, const char *format, ...)
     free(texts->at[old]);
     texts->at[old] = texts->at[--texts->count];
     texts->at[texts->count] = NULL;
-}
-
-json_t *texts_encode(const struct texts *texts)
-{
-    json_t *array = json_array();
-    for (uint32_t i = 0; i < texts->count; i++)
-        json_array_append_new(array, channel_encode(texts->at[i], strlen(texts->at[i])));
-    return array;
-}
-
-struct texts texts_decode(const json_t *array)
-{
-    struct texts texts = {.at = NULL};
-    for (size_t i = 0; i < json_array_size(array); i++) {
-        char *text = channel_decode(json_array_get(array, i), NULL);
-        texts.lacks_memory |= !text;
-        if (text)
-            texts_add(&texts, "%s", text);
-        free(text);
-    }
-    return texts;
 }
