@@ -22,6 +22,8 @@ libcli_la_SOURCES += \
 	src/cli/drill/restore_drill.h \
 	src/cli/drill/sandbox.c \
 	src/cli/drill/sandbox.h \
+	src/cli/drill/sandbox_run.c \
+	src/cli/drill/sandbox_run.h \
 	src/cli/drill/script_drill.c \
 	src/cli/drill/script_drill.h \
 	src/cli/drill/strike.c \

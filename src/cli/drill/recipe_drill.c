@@ -7,7 +7,6 @@
  * A code that runs for long is stopped where `plain` was, and its files are not compared. */
 #include "cli/drill/recipe_drill.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -15,23 +14,20 @@
 #include <unistd.h>
 
 #include "base/match.h"
-#include "base/process/child.h"
 #include "base/say.h"
 #include "cli/drill/recipe_results.h"
+#include "cli/drill/sandbox_run.h"
 #include "host/leftovers.h"
 #include "launch/job_step/step_line.h"
 #include "launch/recipe/recipe_find.h"
 #include "launch/recipe/recipe_run.h"
-#include "store/io/file.h"
 #include "store/rundir/run_file.h"
 
-enum { NAME_BYTES = 48 };
 static const double look_s = 0.05, longest_run_s = 120, shortest_run_s = 2;
 static const char own_input[] = "/proc/self/fd/0";
 
 struct trial {
-    const char *task;
-    struct sandbox sandbox;
+    struct sandbox_run run;
     int status;      /* of the newest launcher */
     double ran_s;    /* its code's time */
     bool was_killed; /* by the drill */
@@ -45,32 +41,32 @@ struct recipe_drill {
     bool is_cut; /* The plain run has not reached its end. */
 };
 
-static json_t *load_state(const struct recipe_drill *drill, const struct trial *trial)
+static json_t *load_state(const struct trial *trial)
 {
-    char folder[PATH_MAX + 2 * NAME_BYTES];
-    snprintf(folder, sizeof folder, "%s/%s/" RECIPE_FOLDER, drill->base, trial->task);
+    char folder[PATH_MAX + 2 * RUN_NAME_BYTES];
+    snprintf(folder, sizeof folder, "%s/" RECIPE_FOLDER, trial->run.rundir);
     return run_file_load(folder, RECIPE_STATE_FILE);
 }
 
-static bool is_in_state(const struct recipe_drill *drill, const struct trial *trial,
-                        const char *flag)
+static bool is_in_state(const struct trial *trial, const char *flag)
 {
-    json_t *state = load_state(drill, trial);
+    json_t *state = load_state(trial);
     bool is_set = json_is_true(json_object_get(state, flag));
     json_decref(state);
     return is_set;
 }
 
 /* The times count from the code's start. The launcher bounds the wait after a stop. */
-static void strike(const struct recipe_drill *drill, struct trial *trial, struct child *launcher,
-                   double kill_s, double stop_s)
+static void strike(struct trial *trial, double kill_s, double stop_s)
 {
-    struct leftover_choice step = {trial->task, drill->base, .job_steps = {1, INT64_MAX, NULL}};
+    struct child *launcher = &trial->run.launcher;
+    struct leftover_choice step = {trial->run.task, trial->run.base,
+                                   .job_steps = {1, INT64_MAX, NULL}};
     double begun_s = clock_now_s();
-    while (!child_await(launcher, look_s) && !is_in_state(drill, trial, "is_running"))
+    while (!child_await(launcher, look_s) && !is_in_state(trial, "is_running"))
         begun_s = clock_now_s();
     for (trial->ran_s = 0; !child_await(launcher, look_s);) {
-        if (!is_in_state(drill, trial, "is_running"))
+        if (!is_in_state(trial, "is_running"))
             continue;
         trial->ran_s = clock_now_s() - begun_s;
         if (trial->ran_s > kill_s && !trial->was_killed) {
@@ -83,61 +79,20 @@ static void strike(const struct recipe_drill *drill, struct trial *trial, struct
     trial->status = child_exit_code(launcher->status);
 }
 
-static int launch(const struct recipe_drill *drill, struct trial *trial, bool resumes,
-                  double kill_s, double stop_s, struct error *error)
+static int begin(const struct recipe_drill *drill, struct trial *trial, const char *task,
+                 double stop_s, struct error *error)
 {
-    char self[PATH_MAX], path[PATH_MAX + NAME_BYTES];
-    const char *own[] = {resumes ? "resume" : drill->words[0],
-                         "--quiet",
-                         "--dir",
-                         drill->base,
-                         "--no-requeue",
-                         resumes ? "--" : "--task",
-                         trial->task};
-    struct texts arguments = {.at = NULL};
-    struct child child;
-    texts_add(&arguments, "%s", realpath("/proc/self/exe", self) ? self : "onward");
-    for (size_t i = 0; i < sizeof own / sizeof *own; i++)
-        texts_add(&arguments, "%s", own[i]);
-    for (char *const *word = drill->words + 1; !resumes && *word; word++)
-        texts_add(&arguments, "%s", *word);
-    snprintf(path, sizeof path, "%s/%s.out", drill->base, trial->task);
-    int output = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
-    int input = drill->use.stored_input && !resumes ? open(own_input, O_RDONLY | O_CLOEXEC) : -1;
-    struct child_plan plan = {.arguments = arguments.at,
-                              .directory = trial->sandbox.directory,
-                              .input = input >= 0 ? input : CHILD_NULL,
-                              .output = output,
-                              .error_output = CHILD_TO_OUTPUT,
-                              .same_group = true};
-    fflush(stdout);
-    int code = output < 0 || arguments.lacks_memory
-                   ? error_set_errno(error, ONWARD_ERR_IO, errno, "drill: %.500s", path)
-                   : child_launch(&child, &plan, error);
-    if (output >= 0)
-        close(output);
-    if (input >= 0)
-        close(input);
-    texts_clear(&arguments);
+    struct sandbox_run *run = &trial->run;
+    if (sandbox_run_begin(run, drill->base, task, error) != ONWARD_OK ||
+        recipe_results_confine(&drill->use, &run->sandbox, error) != ONWARD_OK)
+        return error->code;
+    run->input = drill->use.stored_input ? open(own_input, O_RDONLY | O_CLOEXEC) : CHILD_NULL;
+    run->error_output = CHILD_TO_OUTPUT;
+    int code =
+        sandbox_run_launch(run, drill->words[0], (const char *[]){NULL}, drill->words + 1, error);
     if (code == ONWARD_OK)
-        strike(drill, trial, &child, kill_s, stop_s);
+        strike(trial, INFINITY, stop_s);
     return code;
-}
-
-static int begin(const struct recipe_drill *drill, struct trial *trial, double stop_s,
-                 struct error *error)
-{
-    int code = sandbox_make(&trial->sandbox, drill->base, error);
-    if (code == ONWARD_OK)
-        code = recipe_results_confine(&drill->use, &trial->sandbox, error);
-    return code == ONWARD_OK ? launch(drill, trial, false, INFINITY, stop_s, error) : code;
-}
-
-static int keep(const struct recipe_drill *drill, struct trial *trial, struct error *error)
-{
-    char name[NAME_BYTES];
-    snprintf(name, sizeof name, "%s.files", trial->task);
-    return sandbox_keep(&trial->sandbox, drill->base, name, error);
 }
 
 static bool has_stop(const struct recipe_drill *drill)
@@ -149,10 +104,10 @@ static bool has_stop(const struct recipe_drill *drill)
 /* A code that overlooks the request ends in order, too, but only after its whole time. */
 static bool has_stopped_well(const struct recipe_drill *drill, const struct trial *trial)
 {
-    json_t *state = load_state(drill, trial);
+    json_t *state = load_state(trial);
     double stop_s = json_number_value(json_object_get(state, "stop_s"));
     json_decref(state);
-    bool has_stopped = trial->status == EXIT_RESUMABLE && is_in_state(drill, trial, "has_stopped");
+    bool has_stopped = trial->status == EXIT_RESUMABLE && is_in_state(trial, "has_stopped");
     if (trial->status == 0 ||
         (has_stopped && !drill->is_cut && trial->ran_s > 0.9 * drill->plain.ran_s))
         printf("the code has run to its end instead of stopping: look at the key `stop', or take "
@@ -170,13 +125,16 @@ static int run_disturbed(const struct recipe_drill *drill, struct trial *trial, 
     struct error error;
     double whole_s = drill->plain.ran_s;
     printf("running it with a stop and a resume%s\n", kills ? ", and then a kill" : "");
-    if (begin(drill, trial, whole_s / (kills ? 3 : 2), &error) != ONWARD_OK)
+    if (begin(drill, trial, kills ? "killed" : "stopped", whole_s / (kills ? 3 : 2), &error) !=
+        ONWARD_OK)
         return say_error(&error);
     if (!has_stopped_well(drill, trial))
         return 1;
-    if (launch(drill, trial, true, kills ? whole_s / 3 : INFINITY,
-               drill->is_cut ? whole_s * 2 / 3 : 10 * longest_run_s, &error) != ONWARD_OK ||
-        keep(drill, trial, &error) != ONWARD_OK)
+    if (sandbox_run_resume(&trial->run, &error) != ONWARD_OK)
+        return say_error(&error);
+    strike(trial, kills ? whole_s / 3 : INFINITY,
+           drill->is_cut ? whole_s * 2 / 3 : 10 * longest_run_s);
+    if (sandbox_run_end(&trial->run, &error) != ONWARD_OK)
         return say_error(&error);
     if (trial->status != (drill->is_cut ? EXIT_RESUMABLE : 0) && trial->status != 0) {
         printf("the code fails after the restart, with exit status %d: look at the key `go_on'\n",
@@ -189,7 +147,7 @@ static int run_disturbed(const struct recipe_drill *drill, struct trial *trial, 
         printf("    warning: the second half has taken as long as the whole run, so the code may "
                "have begun anew: look at the key `go_on'\n");
     if (drill->is_cut ||
-        recipe_results_compare(&drill->use, &drill->plain.sandbox, &trial->sandbox))
+        recipe_results_compare(&drill->use, &drill->plain.run.sandbox, &trial->run.sandbox))
         return 0;
     printf("after a restart the code has another result\n");
     return 1;
@@ -200,8 +158,8 @@ static int run_all(struct recipe_drill *drill)
     struct error error;
     printf("running the code with the recipe %s for at most %.0f s, in a copy of this directory\n",
            drill->use.name, longest_run_s);
-    if (begin(drill, &drill->plain, longest_run_s, &error) != ONWARD_OK ||
-        keep(drill, &drill->plain, &error) != ONWARD_OK)
+    if (begin(drill, &drill->plain, "plain", longest_run_s, &error) != ONWARD_OK ||
+        sandbox_run_end(&drill->plain.run, &error) != ONWARD_OK)
         return say_error(&error);
     drill->is_cut = drill->plain.status == EXIT_RESUMABLE && drill->plain.ran_s > longest_run_s;
     if (drill->plain.status != 0 && !drill->is_cut) {
@@ -213,9 +171,9 @@ static int run_all(struct recipe_drill *drill)
                shortest_run_s);
         return 1;
     }
-    int status = run_disturbed(drill, &(struct trial){.task = "stopped"}, false);
+    int status = run_disturbed(drill, &(struct trial){.status = 0}, false);
     if (status == 0)
-        status = run_disturbed(drill, &(struct trial){.task = "killed"}, true);
+        status = run_disturbed(drill, &(struct trial){.status = 0}, true);
     if (status == 0)
         printf("the code goes on after a stop and after a kill%s\n",
                drill->is_cut ? "; the drill did not reach its end, and has compared no results"
@@ -260,18 +218,16 @@ bool recipe_drill_run(char *const *words, const char *directory, int *status)
     static struct recipe_drill drill;
     struct texts line = {.at = NULL};
     struct error error;
-    drill = (struct recipe_drill){.words = words, .plain.task = "plain"};
+    drill = (struct recipe_drill){.words = words};
     int code = find_recipe(&drill, &line, &error);
     bool has_recipe = code != ONWARD_OK || drill.use.recipe;
     if (code == ONWARD_OK && has_recipe)
         code = sandbox_make_base(directory, drill.base, &error);
-    *status = code != ONWARD_OK ? say_error(&error) : has_recipe ? run_all(&drill) : 0;
-    if (*drill.base && *status == 1)
-        printf("the runs and their output are in %s\n", drill.base);
-    else if (*drill.base)
-        file_remove_tree(drill.base);
+    if (code == ONWARD_OK)
+        *status = has_recipe ? sandbox_run_conclude(drill.base, run_all(&drill)) : 0;
+    else
+        *status = say_error(&error);
     recipe_use_clear(&drill.use);
     texts_clear(&line);
-    *status = finish_output(*status);
     return has_recipe;
 }

@@ -10,7 +10,6 @@
  * the last step decide; `unsaved` then saves at that step. */
 #include "cli/drill/restore_drill.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
 #include <limits.h>
@@ -18,15 +17,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/digests.h"
-#include "base/process/child.h"
 #include "base/say.h"
 #include "cli/drill/masked_text.h"
 #include "cli/drill/output_files.h"
-#include "store/io/file.h"
+#include "cli/drill/sandbox_run.h"
 #include "store/rundir/rundir.h"
 
 /* ---- the comparison ----
@@ -193,19 +190,7 @@ static void restore_show_pointers(const char *run)
 enum {
     LEAST_STEPS = 4,
     LAST_INCARNATION = 3,
-    NAME_BYTES = 32,
-    MOST_OWN_WORDS = 12,
     SLOWED_NS = 1200000000 /* in all, so that times in whole seconds differ too */
-};
-
-struct trial {
-    const char *task;
-    char run[PATH_MAX + NAME_BYTES], output[PATH_MAX + NAME_BYTES];
-    char inject[128]; /* a further option, or "" */
-    long long steps;  /* after which the run ends; 0: at the program's end */
-    struct sandbox sandbox;
-    bool has_run;
-    int status;
 };
 
 struct restore_drill {
@@ -215,127 +200,69 @@ struct restore_drill {
     long long steps; /* that the user has asked for, or 0 */
     long long last;  /* step */
     bool has_result;
-    struct trial undisturbed, restored, unsaved, slowed;
+    struct sandbox_run undisturbed, restored, unsaved, slowed;
 };
 
-static int launch(struct child *child, const struct restore_drill *drill, const struct trial *trial,
-                  int input, struct error *error)
+static int status_of(const struct sandbox_run *trial)
 {
-    char self[PATH_MAX];
-    char steps[NAME_BYTES];
-    const char *own[MOST_OWN_WORDS] = {self,          drill->verb ? drill->verb : "run",
-                                       "--quiet",     "--dir",
-                                       drill->base,   "--task",
-                                       trial->task,   "--host-failures=1",
-                                       "--no-requeue"};
-    size_t own_count = 0, count = 0;
-    while (own[own_count])
-        own_count++;
-    if (*trial->inject)
-        own[own_count++] = trial->inject;
-    snprintf(steps, sizeof steps, "%s%lld",
-             drill->verb ? "" : "--steps=", drill->steps > 0 ? drill->steps : trial->steps);
-    if (drill->verb && setenv(DIGESTS_STEPS_VARIABLE, steps, 1) != 0)
-        return error_set(error, ONWARD_ERR_MEMORY, "drill: out of memory");
-    if (!drill->verb && (drill->steps > 0 || trial->steps > 0))
-        own[own_count++] = steps;
-    while (drill->words[count])
-        count++;
-    char **arguments = calloc(own_count + count + 1, sizeof *arguments);
-    int output = arguments && realpath("/proc/self/exe", self)
-                     ? open(trial->output, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666)
-                     : -1;
-    if (output < 0) {
-        int code = error_set_errno(error, ONWARD_ERR_IO, errno, "drill: %.500s", trial->output);
-        free(arguments);
-        return code;
-    }
-    memcpy(arguments, own, own_count * sizeof *own);
-    memcpy(arguments + own_count, drill->words, count * sizeof *drill->words);
-    int code = child_launch(child,
-                            &(struct child_plan){.arguments = arguments,
-                                                 .directory = trial->sandbox.directory,
-                                                 .input = input,
-                                                 .output = output,
-                                                 .error_output = CHILD_INHERIT,
-                                                 .same_group = true},
-                            error);
-    close(output);
-    free(arguments);
-    return code;
+    return child_exit_code(trial->launcher.status);
 }
 
 /* Later runs get the input that the first run has stored. The limits of `onward run` bound the
- * wait. Returns 0, or the exit status of the drill; trial->status is that of the run. */
-static int run(struct restore_drill *drill, struct trial *trial, const char *digests)
+ * wait. `inject` may be NULL. Returns 0, or the exit status of the drill. */
+static int run(struct restore_drill *drill, struct sandbox_run *trial, const char *task,
+               const char *digests, const char *inject)
 {
-    char path[sizeof trial->run + NAME_BYTES], name[NAME_BYTES];
-    struct child child = {0};
+    char path[sizeof trial->rundir + RUN_NAME_BYTES], limit[RUN_NAME_BYTES];
     struct error error;
-    snprintf(trial->run, sizeof trial->run, "%s/%s", drill->base, trial->task);
-    snprintf(trial->output, sizeof trial->output, "%s/%s.out", drill->base, trial->task);
-    snprintf(path, sizeof path, "%s/stdin", drill->undisturbed.run);
-    snprintf(name, sizeof name, "%s.files", trial->task);
-    fflush(stdout);
-    int stored = open(path, O_RDONLY | O_CLOEXEC);
-    int input = trial == &drill->undisturbed ? CHILD_INHERIT : stored >= 0 ? stored : CHILD_NULL;
-    int code = setenv(DIGESTS_VARIABLE, digests, 1) == 0
-                   ? sandbox_make(&trial->sandbox, drill->base, &error)
+    /* A lost counter must not make the restored run endless. */
+    long long steps = drill->steps > 0 || !inject ? drill->steps : drill->last + 2;
+    snprintf(limit, sizeof limit, "%s%lld", drill->verb ? "" : "--steps=", steps);
+    const char *options[] = {limit, "--host-failures=1", inject, NULL};
+    int code = setenv(DIGESTS_VARIABLE, digests, 1) == 0 &&
+                       (!drill->verb || setenv(DIGESTS_STEPS_VARIABLE, limit, 1) == 0)
+                   ? sandbox_run_begin(trial, drill->base, task, &error)
                    : error_set(&error, ONWARD_ERR_MEMORY, "drill: out of memory");
-    if (code == ONWARD_OK)
-        code = launch(&child, drill, trial, input, &error);
-    if (stored >= 0)
-        close(stored);
-    child_await(&child, INFINITY);
-    if (code == ONWARD_OK)
-        code = sandbox_keep(&trial->sandbox, drill->base, name, &error);
-    trial->has_run = code == ONWARD_OK;
-    trial->status = child_exit_code(child.status);
-    return code == ONWARD_OK ? 0 : say_error(&error);
+    if (code != ONWARD_OK)
+        return say_error(&error);
+    snprintf(path, sizeof path, "%s/stdin", drill->undisturbed.rundir);
+    trial->input = trial == &drill->undisturbed ? CHILD_INHERIT : open(path, O_RDONLY | O_CLOEXEC);
+    if (sandbox_run_launch(trial, drill->verb ? drill->verb : "run",
+                           drill->verb || steps == 0 ? options + 1 : options, drill->words,
+                           &error) != ONWARD_OK)
+        return say_error(&error);
+    child_await(&trial->launcher, INFINITY);
+    return sandbox_run_end(trial, &error) == ONWARD_OK ? 0 : say_error(&error);
 }
 
-/* A lost counter must not make the run endless. */
 static int run_restored(struct restore_drill *drill)
 {
-    struct trial *trial = &drill->restored;
+    char inject[128];
     long long last = drill->last;
-    snprintf(trial->inject, sizeof trial->inject,
-             "--inject=kill:worker=0@step=%lld,kill:worker=0@step=%lld", last / 2, last / 2 + 1);
-    trial->steps = last + 2;
+    snprintf(inject, sizeof inject, "--inject=kill:worker=0@step=%lld,kill:worker=0@step=%lld",
+             last / 2, last / 2 + 1);
     printf("running it with restores at steps %lld and %lld of %lld\n", last / 2, last / 2 + 1,
            last + 1);
-    return run(drill, trial, "1");
+    return run(drill, &drill->restored, "restored", "1", inject);
 }
 
-static int run_unsaved(struct restore_drill *drill, struct trial *trial, long long pause_ns)
+static int run_unsaved(struct restore_drill *drill, struct sandbox_run *trial, long long pause_ns)
 {
     char digests[64];
     snprintf(digests, sizeof digests, DIGESTS_ONE_STEP_FORMAT, drill->has_result ? -1 : drill->last,
              pause_ns);
     printf("running it without saves%s\n",
            pause_ns > 0 ? " again, to tell times from results" : "");
-    int status = run(drill, trial, digests);
-    if (status == 0 && trial->status != 0)
-        printf("without saves the program fails, with exit status %d\n", trial->status);
-    return status != 0 ? status : trial->status != 0;
+    int status = run(drill, trial, pause_ns > 0 ? "slowed" : "unsaved", digests, NULL);
+    if (status == 0 && status_of(trial) != 0)
+        printf("without saves the program fails, with exit status %d\n", status_of(trial));
+    return status != 0 ? status : status_of(trial) != 0;
 }
 
-/* Returns whether the trial has the right result. Prints the differences if `report` is set. */
-static bool has_right_result(const struct restore_drill *drill, const struct trial *trial,
+static bool has_right_result(const struct restore_drill *drill, const struct sandbox_run *trial,
                              FILE *report)
 {
-    const struct trial *right = &drill->unsaved,
-                       *twin = drill->slowed.has_run ? &drill->slowed : NULL;
-    struct text_difference output =
-        masked_text_compare(right->output, twin ? twin->output : NULL, trial->output, true);
-    long unsteady =
-        twin ? masked_text_compare(right->output, twin->output, twin->output, true).missing : 0;
-    if (report && output.missing > unsteady)
-        fprintf(report, "    the output lacks %ld line%s, such as: %s\n", output.missing,
-                output.missing == 1 ? "" : "s", output.line);
-    struct output_files files = output_files_compare(&right->sandbox, twin ? &twin->sandbox : NULL,
-                                                     &trial->sandbox, report);
-    return output.missing <= unsteady && files.different == 0;
+    return sandbox_run_equals(&drill->unsaved, &drill->slowed, trial, report);
 }
 
 static void show_item(const struct item_difference *item, const char *verb, const char *meaning)
@@ -359,9 +286,10 @@ static bool judge_saves(const struct restore_drill *drill, const struct restore_
 static bool judge_restores(const struct restore_drill *drill,
                            const struct restore_comparison *items)
 {
-    long long reached = restore_last_step(drill->restored.run, LAST_INCARNATION);
-    if (drill->restored.status != 0)
-        printf("after a restore the program fails, with exit status %d\n", drill->restored.status);
+    long long reached = restore_last_step(drill->restored.rundir, LAST_INCARNATION);
+    if (status_of(&drill->restored) != 0)
+        printf("after a restore the program fails, with exit status %d\n",
+               status_of(&drill->restored));
     else if (reached != drill->last)
         printf("after a restore the loop makes %s than %lld steps: its end depends on a variable "
                "that is not kept\n",
@@ -381,9 +309,9 @@ static bool judge_restores(const struct restore_drill *drill,
 static bool judge(const struct restore_drill *drill)
 {
     struct restore_comparison items =
-        restore_compare(drill->undisturbed.run, drill->restored.run, drill->unsaved.run);
+        restore_compare(drill->undisturbed.rundir, drill->restored.rundir, drill->unsaved.rundir);
     bool is_right = judge_saves(drill, &items) && judge_restores(drill, &items);
-    restore_show_pointers(drill->undisturbed.run);
+    restore_show_pointers(drill->undisturbed.rundir);
     show_item(&items.unsteady, "differs even without a restore",
               "such items are not judged, and may hold spare room");
     if (!is_right)
@@ -409,9 +337,9 @@ static bool judge(const struct restore_drill *drill)
 /* A run that --steps ends has left out what the program prints and writes at its end. */
 static bool has_result(const struct restore_drill *drill)
 {
-    const struct trial *first = &drill->undisturbed;
-    char path[sizeof first->run + NAME_BYTES];
-    snprintf(path, sizeof path, DRILL_PATH_FORMAT, first->run, "finalized", 1LL, 0);
+    const struct sandbox_run *first = &drill->undisturbed;
+    char path[sizeof first->rundir + RUN_NAME_BYTES];
+    snprintf(path, sizeof path, DRILL_PATH_FORMAT, first->rundir, "finalized", 1LL, 0);
     return access(path, F_OK) == 0 &&
            (masked_text_compare(first->output, NULL, first->output, true).numbers > 0 ||
             output_files_compare(&first->sandbox, NULL, &first->sandbox, NULL).written > 0);
@@ -419,13 +347,13 @@ static bool has_result(const struct restore_drill *drill)
 
 static int run_all(struct restore_drill *drill)
 {
-    struct trial *first = &drill->undisturbed;
+    struct sandbox_run *first = &drill->undisturbed;
     printf("running the program undisturbed, in a copy of this directory\n");
-    int status = run(drill, first, "1");
-    if (status != 0 || first->status != 0)
-        return status != 0 ? status : first->status;
-    drill->last = restore_last_step(first->run, 1);
-    if (drill->last + 1 < LEAST_STEPS || restore_last_step(first->run, 2) >= 0) {
+    int status = run(drill, first, "undisturbed", "1", NULL);
+    if (status != 0 || status_of(first) != 0)
+        return status != 0 ? status : status_of(first);
+    drill->last = restore_last_step(first->rundir, 1);
+    if (drill->last + 1 < LEAST_STEPS || restore_last_step(first->rundir, 2) >= 0) {
         say("drill: expected a program with onward_world.h that makes %d steps or more "
             "without a loss, and no --task, --dir or --inject among its options",
             LEAST_STEPS);
@@ -437,12 +365,9 @@ static int run_all(struct restore_drill *drill)
         status = run_unsaved(drill, &drill->unsaved, 0);
     if (status == 0 &&
         (!has_right_result(drill, first, NULL) ||
-         (drill->restored.status == 0 && !has_right_result(drill, &drill->restored, NULL))))
+         (status_of(&drill->restored) == 0 && !has_right_result(drill, &drill->restored, NULL))))
         status = run_unsaved(drill, &drill->slowed, SLOWED_NS / drill->last + 1);
-    if (status == 0 && judge(drill))
-        return 0;
-    printf("the runs, their output and their files are in %s\n", drill->base);
-    return status != 0 ? status : 1;
+    return status != 0 ? status : !judge(drill);
 }
 
 int restore_drill_run(const char *verb, char *const *words, const char *directory, int64_t steps)
@@ -451,16 +376,6 @@ int restore_drill_run(const char *verb, char *const *words, const char *director
     struct error error;
     if (sandbox_make_base(directory, base, &error) != ONWARD_OK)
         return say_error(&error);
-    struct restore_drill drill = {.base = base,
-                                  .verb = verb,
-                                  .words = words,
-                                  .steps = steps,
-                                  .undisturbed.task = "undisturbed",
-                                  .restored.task = "restored",
-                                  .unsaved.task = "unsaved",
-                                  .slowed.task = "slowed"};
-    int status = run_all(&drill);
-    if (status == 0 || status == EXIT_USAGE)
-        file_remove_tree(base);
-    return finish_output(status);
+    struct restore_drill drill = {.base = base, .verb = verb, .words = words, .steps = steps};
+    return sandbox_run_conclude(base, run_all(&drill));
 }

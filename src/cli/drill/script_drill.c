@@ -3,39 +3,31 @@
  *     plain      makes no copy. Its variables, output and files are the right result. It also
  *                chooses the steps for the other runs, and leaves them in plan.json
  *     restored   makes one copy, is killed, is stopped, and is resumed
- *     skewed     repeats `plain` with clocks that go wrong, if results differ. It is the *twin*,
- * which shows the results that vary anyway twin       repeats `plain` as it is, if the script
- * cannot run with such clocks
+ *     skewed     repeats `plain` with clocks that go wrong, if results differ. That run is the
+ *                *twin*, which shows the results that vary anyway
+ *     twin       repeats `plain` as it is, if the script cannot run with such clocks
  *
  * python/onward/_script/check/drill.py is the ranks' part. */
 #include "cli/drill/script_drill.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <math.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/process/child.h"
 #include "base/say.h"
-#include "cli/drill/masked_text.h"
-#include "cli/drill/output_files.h"
+#include "cli/drill/sandbox_run.h"
 #include "fixed_ranks/protocol.h"
-#include "store/io/file.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/script_record.h"
 
-enum { NAME_BYTES = 48, MOST_NAMED = 5, DRIFT_FACTOR = 10, LEAST_STEPS_TO_STRIKE = 4 };
+enum { MOST_NAMED = 5, DRIFT_FACTOR = 10, LEAST_STEPS_TO_STRIKE = 4 };
 
 static const double look_s = 0.02;
 
 struct trial {
-    const char *task;
-    char run[PATH_MAX + NAME_BYTES], output[PATH_MAX + NAME_BYTES];
-    struct sandbox sandbox;
+    struct sandbox_run run;
     bool has_failed, was_stopped;
     int64_t steps, restored_step; /* of its last start */
 };
@@ -56,99 +48,49 @@ struct script_drill {
 };
 
 /* Rank 0 leaves a mark where the task is to be stopped, and waits until the mark is renamed. */
-static void await_launcher(const struct trial *trial, struct child *child)
+static void await_launcher(struct trial *trial)
 {
-    char due[sizeof trial->run + NAME_BYTES], done[sizeof due];
-    snprintf(due, sizeof due, "%s/script/stop.due", trial->run);
-    snprintf(done, sizeof done, "%s/script/stop.done", trial->run);
-    while (!child_await(child, look_s)) /* The launcher bounds this. */
+    struct child *launcher = &trial->run.launcher;
+    char due[sizeof trial->run.rundir + RUN_NAME_BYTES], done[sizeof due];
+    snprintf(due, sizeof due, "%s/script/stop.due", trial->run.rundir);
+    snprintf(done, sizeof done, "%s/script/stop.done", trial->run.rundir);
+    while (!child_await(launcher, look_s)) /* The launcher bounds this. */
         if (rename(due, done) == 0)
-            kill(child->pid, SIGTERM);
+            kill(launcher->pid, SIGTERM);
+    trial->was_stopped |=
+        child_exit_code(launcher->status) == EXIT_RESUMABLE && access(done, F_OK) == 0;
+    trial->has_failed = launcher->status != 0;
 }
 
-/* Runs `onward VERB`, with the drill's options before `rest`. */
-static int launch(const struct script_drill *drill, const struct trial *trial, const char *verb,
-                  const char *const *rest, char *const *users, int *status, struct error *error)
+static int launch_and_resume(char *const *words, struct trial *trial, struct error *error)
 {
-    char self[PATH_MAX];
-    const char *own[] = {self, verb, "--quiet", "--dir", drill->base};
-    size_t own_count = sizeof own / sizeof *own, rest_count = 0, count = 0;
-    struct child child;
-    while (rest[rest_count])
-        rest_count++;
-    while (users[count])
-        count++;
-    char **arguments = calloc(own_count + rest_count + count + 1, sizeof *arguments);
-    int output = arguments && realpath("/proc/self/exe", self)
-                     ? open(trial->output, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666)
-                     : -1;
-    if (output < 0) {
-        free(arguments);
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "drill: %.500s", trial->output);
-    }
-    memcpy(arguments, own, sizeof own);
-    memcpy(arguments + own_count, rest, rest_count * sizeof *arguments);
-    memcpy(arguments + own_count + rest_count, users, count * sizeof *arguments);
-    struct child_plan plan = {.arguments = arguments,
-                              .directory = trial->sandbox.directory,
-                              .input = CHILD_NULL,
-                              .output = output,
-                              .error_output = CHILD_INHERIT,
-                              .same_group = true};
-    int code = child_launch(&child, &plan, error);
-    close(output);
-    free(arguments);
+    static const char *const options[] = {"--host-failures=1", "--checkpoint=1000000000", NULL};
+    int code = sandbox_run_launch(&trial->run, words[0], options, words + 1, error);
     if (code == ONWARD_OK)
-        await_launcher(trial, &child);
-    *status = child.status;
-    return code;
-}
-
-static int launch_and_resume(const struct script_drill *drill, struct trial *trial,
-                             struct error *error)
-{
-    char done[sizeof trial->run + NAME_BYTES];
-    int status = 0;
-    int code = launch(drill, trial, drill->words[0],
-                      (const char *[]){"--task", trial->task, "--host-failures=1",
-                                       "--checkpoint=1000000000", "--no-requeue", NULL},
-                      drill->words + 1, &status, error);
-    snprintf(done, sizeof done, "%s/script/stop.done", trial->run);
-    trial->was_stopped = code == ONWARD_OK && WIFEXITED(status) &&
-                         WEXITSTATUS(status) == EXIT_RESUMABLE && access(done, F_OK) == 0;
-    if (trial->was_stopped)
-        code = launch(drill, trial, "resume", (const char *[]){trial->task, NULL}, (char *[]){NULL},
-                      &status, error);
-    trial->has_failed = status != 0;
-    return code;
+        await_launcher(trial);
+    if (trial->was_stopped && (code = sandbox_run_resume(&trial->run, error)) == ONWARD_OK)
+        await_launcher(trial);
+    return code == ONWARD_OK ? sandbox_run_end(&trial->run, error) : code;
 }
 
 static json_t *load_variables(const struct trial *trial, int rank)
 {
-    char name[NAME_BYTES];
+    char name[RUN_NAME_BYTES];
     snprintf(name, sizeof name, "script/variables.%d", rank);
-    return run_file_load(trial->run, name);
+    return run_file_load(trial->run.rundir, name);
 }
 
 /* Returns 0, or the exit status of the drill after an error of its own. */
 static int run(struct script_drill *drill, struct trial *trial, const char *task)
 {
-    char role[NAME_BYTES], kept[NAME_BYTES];
+    char role[RUN_NAME_BYTES];
     struct error error;
-    *trial = (struct trial){.task = task};
-    snprintf(trial->run, sizeof trial->run, "%s/%s", drill->base, task);
-    snprintf(trial->output, sizeof trial->output, "%s/%s.out", drill->base, task);
+    *trial = (struct trial){.steps = 0};
     snprintf(role, sizeof role, "%s %lld", task, (long long)drill->steps);
-    snprintf(kept, sizeof kept, "%s.files", task);
-    fflush(stdout);
     int code = setenv(SCRIPT_DRILL_VARIABLE, role, 1) == 0
-                   ? sandbox_make(&trial->sandbox, drill->base, &error)
+                   ? sandbox_run_begin(&trial->run, drill->base, task, &error)
                    : error_set(&error, ONWARD_ERR_MEMORY, "drill: out of memory");
-    if (code == ONWARD_OK)
-        code = launch_and_resume(drill, trial, &error);
-    if (code == ONWARD_OK)
-        code = sandbox_keep(&trial->sandbox, drill->base, kept, &error);
-    if (code != ONWARD_OK)
+    if (code != ONWARD_OK || launch_and_resume(drill->words, trial, &error) != ONWARD_OK)
         return say_error(&error);
     json_t *variables = load_variables(trial, 0);
     trial->steps = json_integer_value(json_object_get(variables, "steps"));
@@ -201,23 +143,15 @@ static long compare_variables(const struct script_drill *drill, const struct tri
 
 static bool is_right(const struct script_drill *drill, FILE *report)
 {
-    const struct trial *plain = &drill->plain, *twin = drill->twin.task ? &drill->twin : NULL;
-    const char *twin_output = twin ? twin->output : NULL;
+    const struct trial *plain = &drill->plain, *twin = drill->twin.run.task ? &drill->twin : NULL;
     long variables = compare_variables(drill, twin ? twin : plain, report);
-    struct text_difference output =
-        masked_text_compare(plain->output, twin_output, drill->restored.output, true);
-    long unsteady =
-        twin ? masked_text_compare(plain->output, twin_output, twin_output, true).missing : 0;
-    if (report && output.missing > unsteady)
-        fprintf(report, "    the output lacks this line: %s\n", output.line);
-    struct output_files files = output_files_compare(&plain->sandbox, twin ? &twin->sandbox : NULL,
-                                                     &drill->restored.sandbox, report);
+    bool is_equal = sandbox_run_equals(&plain->run, &drill->twin.run, &drill->restored.run, report);
     bool has_other_steps =
         drill->restored.steps != plain->steps && (!twin || twin->steps == plain->steps);
     if (report && has_other_steps)
         fprintf(report, "    it ends after %lld steps, expected %lld\n",
                 (long long)drill->restored.steps, (long long)plain->steps);
-    return variables == 0 && output.missing <= unsteady && files.different == 0 && !has_other_steps;
+    return variables == 0 && is_equal && !has_other_steps;
 }
 
 /* A script with a budget of time ends early under clocks that go wrong. */
@@ -255,7 +189,7 @@ static void tell_limits(const struct script_drill *drill)
 
 static void tell_unsaved(const struct trial *trial)
 {
-    json_t *texts = trial->task ? script_record_unsaved(trial->run) : NULL;
+    json_t *texts = trial->run.task ? script_record_unsaved(trial->run.rundir) : NULL;
     for (size_t i = 0; i < json_array_size(texts); i++)
         printf("warning: %s\n", json_string_value(json_array_get(texts, i)));
     json_decref(texts);
@@ -326,10 +260,6 @@ int script_drill_run(char *const *words, const char *directory, int64_t steps)
     if (sandbox_make_base(directory, drill.base, &error) != ONWARD_OK)
         return say_error(&error);
     int status = run_all(&drill);
-    tell_unsaved(drill.restored.task ? &drill.restored : &drill.plain);
-    if (status == 0)
-        file_remove_tree(drill.base);
-    else
-        printf("the runs and their output are in %s\n", drill.base);
-    return finish_output(status);
+    tell_unsaved(drill.restored.run.task ? &drill.restored : &drill.plain);
+    return sandbox_run_conclude(drill.base, status);
 }
