@@ -457,6 +457,7 @@ void launch_options_clear(struct launch_options *options)
     options->hosts.list = NULL;
     free(options->hosts.file);
     options->hosts.file = NULL;
+    texts_clear(&options->mpirun_arguments);
 }
 
 const char *launch_options_for_library(const struct launch_options *options)

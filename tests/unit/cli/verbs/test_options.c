@@ -67,7 +67,7 @@ START_TEST(reads_more_options)
     ck_assert_uint_eq(options.mpirun_arguments.count, 2);
     ck_assert_str_eq(options.mpirun_arguments.at[1], "b");
     ck_assert(options.json);
-    texts_clear(&options.mpirun_arguments);
+    launch_options_clear(&options);
 }
 END_TEST
 
