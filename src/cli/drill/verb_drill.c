@@ -490,4 +490,5 @@ static int drill_main(int argc, char **argv)
     return exit_code;
 }
 
-const struct verb verb_drill = {"drill", "let random faults happen to a running task", drill_main};
+const struct verb verb_drill = {"drill", "rehearse failures, with a command or on a running task",
+                                drill_main};

@@ -217,6 +217,8 @@ int complete(const struct verb *const *verbs, int argc, char **argv)
     for (; *verbs && argc > 1; verbs++) {
         const struct verb *verb = *verbs;
         char *words[] = {(char *)verb->name, help, NULL};
+        if (!verb->name)
+            continue;
         if (is_verb)
             offer("", argv[argc - 1], verb->name, verb->summary);
         else if (verb_is(verb, argv[1])) {

@@ -13,19 +13,31 @@ extern const struct verb verb_srun, verb_python, verb_exec, verb_hydra, verb_ibr
     verb_report, verb_stop, verb_checkpoint, verb_scale, verb_drain, verb_undrain, verb_drill,
     verb_ckpt, verb_remove, verb_gc, verb_import, verb_predict, verb_doctor;
 
+#define HEADING(text) (&(const struct verb){.summary = (text)})
+
 /* `onward --help' lists the verbs in this order. */
+/* clang-format off */
 static const struct verb *const verbs[] = {
-    &verb_srun,       &verb_python,    &verb_exec,   &verb_hydra, &verb_ibrun,      &verb_torchrun,
-    &verb_accelerate, &verb_deepspeed, &verb_mpirun, &verb_run,   &verb_train,      &verb_farm,
-    &verb_gang,       &verb_resume,    &verb_submit, &verb_join,  &verb_status,     &verb_attach,
-    &verb_top,        &verb_stacks,    &verb_report, &verb_stop,  &verb_checkpoint, &verb_scale,
-    &verb_drain,      &verb_undrain,   &verb_drill,  &verb_ckpt,  &verb_remove,     &verb_gc,
-    &verb_import,     &verb_predict,   &verb_doctor, NULL};
+    HEADING("Start the command that you have"),
+    &verb_srun, &verb_python, &verb_exec, &verb_torchrun, &verb_mpirun, &verb_run,
+    HEADING("Everyday commands"),
+    &verb_status, &verb_stop, &verb_resume, &verb_drill, &verb_doctor,
+    HEADING("Watch a task"),
+    &verb_attach, &verb_top, &verb_stacks, &verb_report,
+    HEADING("Change its workers"),
+    &verb_scale, &verb_drain, &verb_undrain, &verb_join,
+    HEADING("Checkpoints and cleaning up"),
+    &verb_checkpoint, &verb_ckpt, &verb_remove, &verb_gc,
+    HEADING("Other ways to start"),
+    &verb_accelerate, &verb_deepspeed, &verb_hydra, &verb_ibrun, &verb_gang, &verb_submit,
+    HEADING("Without a program of your own"),
+    &verb_farm, &verb_import, &verb_train, &verb_predict, NULL};
+/* clang-format on */
 
 int main(int argc, char **argv)
 {
     if (argc < 2) {
-        say("expected a verb, such as run, train or status; `onward --help' lists them");
+        say("expected a verb, such as srun, run or status; `onward --help' lists them");
         return EXIT_USAGE;
     }
     if (!strcmp(argv[1], "help"))

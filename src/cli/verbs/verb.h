@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 struct verb {
-    const char *name;
+    const char *name; /* NULL: the summary is a heading in the list of verbs */
     const char *summary;
     int (*run)(int argc, char **argv); /* argv[0] is the verb; returns the exit status */
 };

@@ -13,9 +13,14 @@
 static int list_verbs(const struct verb *const *verbs)
 {
     puts("Usage: onward VERB [OPTION...] [ARGUMENT...]\n"
-         "Keeps a training or an MPI program going when a process or a host dies.\n");
+         "Keeps a training or an MPI program going when a process or a host dies.\n"
+         "A program goes on in one of three ways: it re-ranks, restarts from memory, or\n"
+         "restarts from its own files.");
     for (; *verbs; verbs++)
-        printf("  %-13s %s\n", (*verbs)->name, (*verbs)->summary);
+        if ((*verbs)->name)
+            printf("  %-13s %s\n", (*verbs)->name, (*verbs)->summary);
+        else
+            printf("\n%s:\n", (*verbs)->summary);
     puts("\n  --help        this text; `onward VERB --help' shows the options of a verb, and\n"
          "                `onward help VERB' its manual\n"
          "  --version     the version\n\n"
@@ -40,6 +45,8 @@ const struct verb *verb_find(const struct verb *const *verbs, const char *name)
         return verb_of_site(name);
     for (; *verbs; verbs++) {
         const struct verb *verb = *verbs;
+        if (!verb->name)
+            continue;
         if (verb_is(verb, name))
             return verb;
         nearest_look(&nearest, verb->name);

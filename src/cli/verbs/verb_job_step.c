@@ -180,8 +180,8 @@ const struct verb *verb_of_site(const char *name)
 }
 
 const struct verb verb_hydra = {"mpiexec.hydra",
-                                "the same for the mpiexec of MPICH, Intel MPI or PALS", site_main};
-const struct verb verb_ibrun = {"ibrun", "the same for TACC's ibrun", site_main};
+                                "as srun, for the mpiexec of MPICH, Intel MPI or PALS", site_main};
+const struct verb verb_ibrun = {"ibrun", "as srun, for TACC's ibrun", site_main};
 const struct verb verb_srun = {
     "srun", "run a job script's srun line through failures and time limits", srun_main};
 const struct verb verb_python = {"python", "the same for a script on this host", python_main};

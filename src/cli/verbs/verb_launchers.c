@@ -77,6 +77,6 @@ static int deepspeed_main(int argc, char **argv)
     return translate(&argp, "onward deepspeed", argc, argv);
 }
 
-const struct verb verb_accelerate = {"accelerate", "the same for accelerate launch",
+const struct verb verb_accelerate = {"accelerate", "as torchrun, for accelerate launch",
                                      accelerate_main};
-const struct verb verb_deepspeed = {"deepspeed", "the same for deepspeed", deepspeed_main};
+const struct verb verb_deepspeed = {"deepspeed", "as torchrun, for deepspeed", deepspeed_main};

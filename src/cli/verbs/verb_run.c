@@ -440,7 +440,7 @@ static int run_main(int argc, char **argv)
     return exit_code;
 }
 
-const struct verb verb_run = {"run", "run a program under supervision until its task is complete",
+const struct verb verb_run = {"run", "run a program whose workers re-rank after a failure",
                               run_main};
 const struct verb verb_mpirun = {
     "mpirun", "run a command line of mpirun or mpiexec through failures", run_main};

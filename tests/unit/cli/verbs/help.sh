@@ -19,6 +19,7 @@ answers() {
 
 verbs=$("$onward" --help | sed -n 's/^  \([a-z][a-z]*\) .*/\1/p')
 [ "$(echo "$verbs" | wc -l)" -gt 15 ] || fail "onward --help lists too few verbs"
+"$onward" --help | grep -A 1 -x 'Everyday commands:' | grep -q '^  status ' || fail "onward --help does not group its verbs"
 for verb in $verbs; do # usage, and the first list of options, which an empty line ends
     "$onward" "$verb" --help >"$work/out" || fail "$verb --help: exit status $?"
     awk '/^$/ && ++empty == 2 { end = NR } END { exit !(end && end <= 24) }' "$work/out" ||
