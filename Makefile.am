@@ -311,7 +311,8 @@ check-sanitize check-sanitize-mpi:
 	cd sanitize && $(MAKE) check TESTS='$(sanitized)'
 
 # A line for each scenario, the reason if the lab cannot run here, and the totals.
-run_scenarios = rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
+# As for `make check', an empty RECHECK_LOGS leaves out the scenarios that have a log.
+run_scenarios = test -z "$(RECHECK_LOGS)" || rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
 	$(MAKE) --no-print-directory -j$(scenario_jobs) LAB_LIMIT_S=$(LAB_LIMIT_S) $(scenario_logs); \
 	sed -n 's/^[a-z_]*: cannot run here/$@: cannot run here/p' $(scenario_logs) | sort -u; \
 	awk '/^:global-test-result:/ { n[$$2]++ } \

@@ -24,6 +24,7 @@ mpi_tests += tests/mpi/operate/idle.mpi
 include tests/mpi/programs/files.mk
 EXTRA_DIST += \
 	tests/README.md \
+	tests/allowed-skips \
 	tests/mpi/README.md \
 	tests/mpi/lib/as_mpirun.sh \
 	tests/mpi/lib/copies.sh \

@@ -55,6 +55,7 @@ EXTRA_DIST += \
 	tests/mpi/python/python_transformers.py
 EXTRA_DIST += \
 	tests/python/conftest.py \
+	tests/python/constraints.txt \
 	tests/python/requirements-older.txt \
 	tests/python/requirements-trackers.txt \
 	tests/python/requirements.txt \
