@@ -24,6 +24,7 @@
 enum { MOST_FILES = 10000, MOST_DEPTH = 2 };
 
 static const char budget_file[] = "requeues.json";
+static bool ends_with_job; /* The user has not chosen, and this verb does not requeue by itself. */
 /* A task that has less time before the warning would only start and stop. */
 static const double least_run_s = 20, others_limit_s = 120, kill_limit_s = 30, look_s = 0.1,
                     patient_look_s = 5;
@@ -68,6 +69,8 @@ void next_job_prepare(struct launch_options *options, struct task_record *record
     settings->job.follows_limit = settings->end_time_s <= 0;
     if (settings->job.follows_limit)
         settings->end_time_s = batch->end_time_s();
+    ends_with_job = !options->requeue && !options->no_requeue && !options->quiet &&
+                    !job.is_interactive && !getenv(SUCCESSOR_VARIABLE);
     if (!options->requeue)
         return;
     if (options->hosts.wait_s <
@@ -89,6 +92,9 @@ void next_job_warn(const struct task_record *record)
     bool has_spare = start_is_world(record) && strchr(record->hosts, ',') &&
                      hosts_text_slots(record->hosts, 0, &slots, NULL) == ONWARD_OK &&
                      slots > record->workers;
+    if (ends_with_job)
+        say("at the job's time limit this task stops with status 75. Add --requeue to go on in a "
+            "new allocation, as `onward srun' does");
     /* A job step shows its nodes later (launch/job_step/job_step.c). */
     if (has_spare && !script_start_has_job_step(record) && batch && batch->check_spare)
         batch->check_spare();

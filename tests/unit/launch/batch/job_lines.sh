@@ -61,6 +61,13 @@ allocate 7 1; ran "last --port $(cat pid),after"; says 'passed over'; says 'task
 story=reused
 allocate 7 0; ran "same,same,last --port $(cat pid),after"
 
+# A verb that does not requeue by itself says so, unless the user has chosen.
+story unchosen <<END
+onward mpirun -n 1 work a; onward mpirun --no-requeue -n 1 work b; $line c
+END
+allocate 7 0; ran a,b,c
+[ "$(grep -c 'Add --requeue' out)" = 1 ] || fail "expected one line about --requeue"
+
 # The script skips what it has done, and its lines differ only in a variable.
 story skipping <<END
 for SEED in 1 2 3; do export SEED; [ -e done.\$SEED ] || $line a; touch done.\$SEED; done
