@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "base/words.h"
 #include "core/place.h"
 #include "runtime/controller/control.h"
 #include "runtime/controller/traces.h"
@@ -154,6 +155,19 @@ static void tell_loss(struct onward *ow, const struct core_member *lost,
         add_departure(extra, &seat, departure);
     control_event_at(ow, "lost", step, extra);
     ow->control->told.lost_ever++;
+    char *losses = ow->control->members.losses;
+    struct words words = {losses, strlen(losses), LOSSES_BYTES};
+    words_add(&words, "%s", *losses ? ", " : "lost ");
+    if (lost->rank >= 0)
+        words_add(&words, "worker %d (member %u, host %s)", lost->rank, lost->id, seat.host);
+    else
+        words_add(&words, "member %u (no worker, host %s)", lost->id, seat.host);
+}
+
+void control_take_losses(struct onward *ow, char losses[LOSSES_BYTES])
+{
+    memcpy(losses, ow->control->members.losses, LOSSES_BYTES);
+    ow->control->members.losses[0] = '\0';
 }
 
 static bool is_told(const struct run_told *told, uint32_t member)

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/keeper_call.h"
+#include "base/say.h"
 #include "runtime/controller/control.h"
 
 /* Returns the time since the launcher saw the previous incarnation's last step. */
@@ -165,6 +167,14 @@ void control_report_epoch(struct onward *ow, double stall_s)
     else if (opened->source == SOURCE_HELD || opened->source == SOURCE_MEMBER)
         json_object_set_new(extra, "from", json_string(host_of(ow, opened->member)));
     control_event(ow, "epoch", extra);
+    /* Under a plain mpirun no launcher reads the log to the user. */
+    char losses[LOSSES_BYTES];
+    control_take_losses(ow, losses);
+    if (!keeper_call_is_possible() && strcmp(story->cause, "start") != 0)
+        say("%s: going on with %u worker%s from step %lld, %lld step%s lost, %.2f s",
+            *losses ? losses : story->cause, opened->size, opened->size == 1 ? "" : "s",
+            (long long)opened->step, (long long)opened->steps_lost,
+            opened->steps_lost == 1 ? "" : "s", stall_s);
 }
 
 void control_tell_epoch(struct onward *ow)
