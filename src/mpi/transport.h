@@ -90,6 +90,9 @@ int transport_hand_out(struct transport *transport, int rank, void *bytes, size_
  * another order. */
 int transport_share(struct transport *transport, void *bytes, size_t size);
 
+/* Collective over the candidate: members that have their state sleep, and leave the cores to those
+ * that still move it. Does nothing with fault tolerance. */
+void transport_await_transfers(struct transport *transport);
 /* Collective over control: the others sleep until rank 0 calls this, and wake within about a
  * millisecond. Returns ONWARD_ERR_TIMEOUT after limit_s. */
 int transport_await_first(struct transport *transport, double limit_s);

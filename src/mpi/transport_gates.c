@@ -121,6 +121,20 @@ void transport_await_survivors(struct transport *transport)
         await_all(&request, 1, 0);
 }
 
+/* The change's watchdog bounds the wait. Under ULFM a loss could leave the barrier pending. */
+void transport_await_transfers(struct transport *transport)
+{
+    enum { LONGEST_NAP_NS = 10000000, NAPS_PER_WAIT = 64 };
+    MPI_Request request;
+    int64_t begin_ns = clock_ns();
+    if (transport->fault_tolerant || MPI_Ibarrier(transport->candidate, &request) != MPI_SUCCESS)
+        return;
+    for (int done = 0; MPI_Test(&request, &done, MPI_STATUS_IGNORE) == MPI_SUCCESS && !done;) {
+        int64_t nap_ns = (clock_ns() - begin_ns) / NAPS_PER_WAIT;
+        sleep_ns(nap_ns < LONGEST_NAP_NS ? nap_ns : LONGEST_NAP_NS);
+    }
+}
+
 /* Rank 0 sends to each member directly, since every hop of a broadcast would cost a nap. */
 int transport_await_first(struct transport *transport, double limit_s)
 {

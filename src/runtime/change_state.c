@@ -167,11 +167,11 @@ static int bring_copies(struct onward *ow, struct pass *pass)
                                .rank = pass->rank,
                                .lineup_rank = pass->lineup_rank,
                                .size = pass->opening.size};
-    if (ow->dedicated)
-        return ONWARD_OK;
-    expose(ow, &pass->opening);
-    int code = copies_bring(ow, &plan);
-    if (code == ONWARD_ERR_LOST)
+    if (!ow->dedicated)
+        expose(ow, &pass->opening);
+    int code = ow->dedicated ? ONWARD_OK : copies_bring(ow, &plan);
+    transport_await_transfers(ow->transport);
+    if (ow->dedicated || code == ONWARD_ERR_LOST)
         return code;
     take_outcome(ow, pass, code);
     return ONWARD_OK;
