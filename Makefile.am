@@ -91,6 +91,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/troubleshooting.md \
 	doc/users/tutorial-elastic.md \
 	doc/users/tutorial-mpi.md \
+	doc/users/tutorial-mpirun.md \
 	doc/users/tutorial-torchrun.md \
 	doc/users/world.md
 

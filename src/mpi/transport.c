@@ -66,6 +66,9 @@ static int begin_mpi(MPI_Comm *base, bool *owns_mpi, struct error *error)
                                        "onward_open got a communicator before MPI_Init");
     if (!initialized) {
         int provided;
+        /* han can deadlock after a loss, and a plain mpirun does not leave it out. */
+        if (getenv("OMPI_MCA_mpi_ft_enable"))
+            setenv("OMPI_MCA_coll_han_priority", "-1", 0);
         code = MPI_Init_thread(NULL, NULL, MPI_THREAD_SERIALIZED, &provided);
         if (code != MPI_SUCCESS)
             return transport_fail_mpi(error, "MPI_Init_thread", code);

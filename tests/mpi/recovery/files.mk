@@ -11,6 +11,7 @@ mpi_tests += \
 	tests/mpi/recovery/mpirun_crash.mpi \
 	tests/mpi/recovery/no_spawn.mpi \
 	tests/mpi/recovery/no_sum.mpi \
+	tests/mpi/recovery/plain_mpirun.mpi \
 	tests/mpi/recovery/poison.mpi \
 	tests/mpi/recovery/recovery_restart.mpi \
 	tests/mpi/recovery/refill.mpi \
