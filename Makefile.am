@@ -60,6 +60,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/adopt.md \
 	doc/users/bench.md \
 	doc/users/compatibility.md \
+	doc/users/contents.md \
 	doc/users/data.md \
 	doc/users/edits.md \
 	doc/users/farm.md \

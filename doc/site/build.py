@@ -13,6 +13,7 @@ from typing import Any, Dict, List, Optional, Set, Tuple
 import references
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
+CONTENTS = "doc/users/contents.md"
 LINK = re.compile(r"\]\((?!\w+:)([^)#]+)")
 PACKAGES = ("onward", "onward.transformers", "onward.lightning")
 
@@ -75,7 +76,7 @@ def link_man_pages(text: str, name: str) -> str:
 
 
 def pages_in(text: str) -> List[str]:
-    return [link for link in LINK.findall(text) if link.startswith(("doc/users/", "CHANGELOG"))]
+    return [os.path.normpath("doc/users/" + link) for link in LINK.findall(text)]
 
 
 def section_menu(text: str) -> List[Any]:
@@ -87,11 +88,12 @@ def section_menu(text: str) -> List[Any]:
 
 def collect(pages: pathlib.Path) -> List[Any]:
     """Writes all pages, and returns the menu."""
-    listing = (TOP / "README.md").read_text().partition("## The manual")[2]
-    menu = {part.partition("\n")[0]: section_menu(part) for part in listing.split("\n### ")[1:]}
-    missing = {str(path.relative_to(TOP)) for path in TOP.glob("doc/users/*.md")} - set(pages_in(listing))
+    listing = (TOP / CONTENTS).read_text()
+    menu = {part.partition("\n")[0]: section_menu(part) for part in listing.split("\n## ")[1:]}
+    listed = {CONTENTS, *pages_in(listing)}
+    missing = {str(path.relative_to(TOP)) for path in TOP.glob("doc/users/*.md")} - listed
     if missing:
-        raise SystemExit(f"site: expected a link in the README's manual to {', '.join(sorted(missing))}")
+        raise SystemExit(f"site: expected a link in {CONTENTS} to {', '.join(sorted(missing))}")
     developers = [str(path.relative_to(TOP)) for path in sorted(TOP.glob("doc/developers/*.md"))]
     seen: List[str] = []
     for name in "README.md", *developers:
@@ -103,7 +105,8 @@ def collect(pages: pathlib.Path) -> List[Any]:
         for name, text in section.items():
             (pages / name).write_text(text)
     menu["Reference"] += [{title: list(section)} for title, section in generated.items()]
-    return [{"Overview": "README.md"}, *({title: section} for title, section in menu.items()),
+    return [{"Overview": "README.md"}, {"Contents": CONTENTS},
+            *({title: section} for title, section in menu.items()),
             {"For developers": ["CONTRIBUTING.md", "tests/README.md", *developers]}]
 
 
