@@ -99,7 +99,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 dist_pkgdata_DATA = share/grafana-dashboard.json
 recipesdir = $(pkgdatadir)/recipes
 dist_recipes_DATA = share/recipes/cp2k.yaml share/recipes/espresso.yaml share/recipes/gromacs.yaml \
-	share/recipes/lammps.yaml share/recipes/openfoam.yaml
+	share/recipes/lammps.yaml share/recipes/lammps.yaml.0.6 share/recipes/openfoam.yaml
 slurmdir = $(pkgdatadir)/slurm
 dist_slurm_SCRIPTS = slurm/farm-array.sbatch slurm/farm.sbatch slurm/gang.sbatch slurm/run.sbatch \
 	slurm/plain.sbatch slurm/spares.sbatch slurm/train.sbatch

@@ -8,6 +8,7 @@ values:
   input:
     - {option: -i}
     - {in: line, has: '^\S+ (-o \S+ )?([^- ]\S*)', text: '{2}'}
+    - '-'
   project:
     - {has: '^\s*PROJECT(_NAME)?\s+"?([^" \t]+)', text: '{2}'}
     - PROJECT
@@ -22,6 +23,23 @@ values:
     - {has: '^\s*STEPS\s+([0-9]+)'}
     - '3'
 checks:
+  - of: '^\s*(@|ENSEMBLE\s)'
+    only: '^\s*(@SET|@INCLUDE|ENSEMBLE\s+(NVE|NVT|NP[TE]_[IF]|LANGEVIN))(\s|$)'
+    or_refuse: expected a usual ensemble, and no conditions
+  - if: {has: '^\s*&MOTION'}
+    after: '^\s*&MOTION'
+    before: '^\s*&(END\s+MOTION|FORCE_EVAL|GLOBAL|EXT_RESTART)'
+    of: '^\s*(&|@INCLUDE)'
+    only: "^\\s*&(END|MD|THERMOSTAT|DEFINE_REGION|NOSE|CSVR|GLE|AD_LANGEVIN|LANGEVIN|BAROSTAT|GEO_OPT|CELL_OPT|L?BFGS|CG|LINE_SEARCH|2PNT|GOLD|\
+      CONSTRAINT|FIXED_ATOMS|HBONDS|G3X3|G4X6|COLLECTIVE|RESTRAINT|\
+      COORD|VELOCITY|MASS|FORCE|CHI|S|THERMOSTAT_ENERGY|RNG_INIT|AVERAGES|\\w*RESTART\\w*|\
+      PRINT|EACH|ENERGY|PROGRAM_RUN_INFO|TRAJECTORY|VELOCITIES|FORCES|CELL|STRESS)(\\s|$)"
+    or_refuse: expected a section of &MOTION whose state and files a restart is known to keep
+  - if: {has: '^\s*&FORCE_EVAL'}
+    after: '^\s*&FORCE_EVAL'
+    before: '^\s*&(END\s+FORCE_EVAL|MOTION)'
+    lacks: '^\s*&PRINT\s*\n\s*&([^R]|R[^E])'
+    or_warn: a file that this section appends to has the steps since the last restart twice
   - lacks: '^\s*(PROJECT(_NAME)?|STEPS|STEP_START_VAL)\s.*\$'
     or_refuse: expected the value itself, without a variable
   - if: {has: '^\s*RUN_TYPE\s+M'}

@@ -32,10 +32,19 @@ checks:
     or_refuse: expected disk_io = 'low', so that a stop can write a restart
   - lacks: '\bwfcdir *='
     or_refuse: expected the wavefunctions in outdir, without wfcdir
-  - lacks: '\bcalculation *= *.vc-md'
-    or_refuse: pw.x counts nstep anew in each start, and the recipe cannot read how far vc-md is
+  - of: '\bcalculation *='
+    only: '\bcalculation *= *. *(n?scf|bands|relax|vc-relax|md)\b'
+    or_refuse: expected scf, nscf, bands, relax, vc-relax or md
+  - of: '^\s*&'
+    only: '^\s*&(control|system|electrons|ions|cell|end)\b'
+    or_refuse: expected only namelists whose state a restart is known to keep
+  - in: options
+    only: '^([^-]|--?(i|in|inp|input|n[kbtd]|npools?|nband\w*|nbgrp|ntg|ntask_groups|ndiag|northo|nyfft|nmany|pd|use_pd)( |$))'
+    or_refuse: expected one simulation, without a plug-in
   - if: {has: '\bcalculation *= *.md.'}
-    lacks: '\brestart_mode *= *.restart|\bion_dynamics *= *.(langevin|beeman|fire)'
+    lacks: '\brestart_mode *= *.restart'
+    of: '\bion_dynamics *='
+    only: '\bion_dynamics *= *.verlet'
     or_refuse: pw.x counts nstep anew in each start; expected dynamics of Verlet, from scratch
 stop: {file: '{prefix}.EXIT', status: [2, 255], seconds: 600}
 restart:

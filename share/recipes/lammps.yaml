@@ -1,93 +1,78 @@
-# LAMMPS, as in "Restart a simulation" of its manual. An input is a program, so this recipe takes only
-# those that it can rewrite rightly: known commands, and one `run` from step 0.
+# LAMMPS, as in "Restart a simulation" of its manual. An input is a program, which onward reads and rewrites itself.
+# The checks list what a restart is known to continue. They see each command on one line, with single blanks and with
+# the values of its variables. They do not see a setting that has ended before the next run, or that follows the last.
 program: [lmp, lmp_*]
 if: {in: line, lacks: ' -(h|help|sr|skiprun|r2\S+|restart2\S+)( |$)'}
-comment: '#.*|&[ \t]*\n'
+language: lammps
 values:
   input:
     - {option: [-i, -in]}
     - '-'
-  steps: {has: '^\s*run\s+([0-9]+|\$\{\w+\}|\$\w)\s*$'}
-  every: {has: '^\s*restart\s+([0-9]+)\s+\S+\s+\S+\s*$'}
-  stem:
-    - {has: '^\s*restart\s+[0-9]+\s+([^*$% \t]*)\*[^$% \t]*\s*$'}
-    - {has: '^\s*restart\s+[0-9]+\s+([^*$% \t]+)\s*$', text: '{1}.'}
-  tail:
-    - {has: '^\s*restart\s+[0-9]+\s+\S*\*(\S*)\s*$'}
-    - ''
-  log:
-    - {option: [-l, -log]}
-    - log.lammps
+  echo: {option: [-e, -echo]}
 checks:
-  - in: line
-    lacks: ' -(p|partition) '
-    or_refuse: expected one partition
-  - only: '^\s*(units|dimension|boundary|newton|processors|package|suffix|atom_(style|modify)|lattice|region|create_(box|atoms)|read_data|replicate|delete_atoms|displace_atoms|set|velocity|mass|group|(pair|bond|angle|dihedral|improper)_(style|coeff)|pair_modify|special_bonds|kspace_(style|modify)|dielectric|neighbor|neigh_modify|comm_(style|modify)|timestep|run_style|variable|compute|fix|fix_modify|thermo|thermo_(style|modify)|dump|dump_modify|undump|unfix|restart|min_(style|modify)|minimize|reset_timestep|run|write_(data|restart|dump)|print|echo|log)(\s|$)'
-    or_refuse: expected only commands whose place after a restart the recipe knows
-  - lacks: '^\s*run\s(.*\n)+\s*(run|minimize|dump|restart|log|create_atoms|replicate|delete_atoms|displace_atoms|set|velocity|group|reset_timestep)\s'
-    or_refuse: expected one `run' at the end; give each further stage an input of its own
-  - lacks: '^\s*(write_\w+|print\s.*\s(file|append))\s(.*\n)+\s*run\s'
-    or_refuse: a restart would write this file again; expected it behind `run'
-  - if: {has: '^\s*read_data\s', lacks: '^\s*\w+_coeff\s'}
-    lacks: '^\s*\w+_style\s+hybrid'
-    or_refuse: a restart file lacks the coefficients of a hybrid style; expected them in the input
-  - has: '^\s*run\s+([0-9]+|\$\{\w+\}|\$\w)\s*$'
-    or_refuse: expected a line `run N'
-  - lacks: '^\s*(minimize|reset_timestep +[^0 ]|read_data .* add )'
-    if: {lacks: '^\s*reset_timestep\s+0\s*$'}
-    or_refuse: expected `reset_timestep 0' before `run'
-  - lacks: '^\s*(reset_timestep\s+[^0 \t]|reset_timestep\s(.*\n)+\s*minimize\s|(dump|restart)\s(.*\n)+\s*minimize\s|read_data\s.*\s(add|fix)\s|group\s.*\s(dynamic|delete|clear)|(undump|unfix)\s(.*\n)+\s*run\s)'
-    or_refuse: expected one system, fixed groups, and outputs only of a run from step 0
-  - only: '^\s*(fix\s+\S+\s+\S+\s+(nve|nve/limit|nve/sphere|nvt|npt|nph|langevin|temp/berendsen|temp/rescale|temp/csvr|press/berendsen|shake|rattle|momentum|setforce|addforce|enforce2d|gravity|viscous|spring/self|wall/reflect|wall/lj93|wall/lj126)(\s|$)|[^f \t]|fix_modify)'
-    or_refuse: expected only fixes whose state a restart keeps, and that write no file
-  - lacks: '^\s*dump_modify\s.*\s(time|units|first|delay|skip|flush|header|every/time|append|maxfiles)\s'
-    or_refuse: expected a dump with plain frames at fixed steps
-  - lacks: '^\s*compute\s+\S+\s+\S+\s+(msd|vacf|displace/atom)\S+'
-    or_refuse: expected a compute whose state a restart keeps
-  - lacks: '^\s*variable\s+(\w+)\s+equal\s.*\b(l[xyz]|[xyz](lo|hi)|vol|density|temp|press|[pk]e|etotal|step|time|atoms|count|mass|xcm|bound|random|normal|[cfv]_\w+)\b(.*\n)+\s*([^p \t]|pair).*\$(\{\1\}|\1)'
-    or_refuse: a later line takes this value as the input is read, and would get another one after a restart
-  - lacks: '^\s*([^p \t]|pair).*\$\('
-    or_refuse: this value may be another one after a restart
-  - only: '^\s*(dump\s+\S+\s+\S+\s+((atom|custom|xyz|local)\s+\S+\s+[^% \t]*([^%zn \t]|xyz)(\s|$)|\S+\s+\S+\s+\S*\*)|[^d \t]|d[^u]|dump_)'
+  - in: options
+    only: '^([^-]|-(in?|l|log|sc|screen|e|echo|v|var|k|kokkos|sf|suffix|pk|package|nc|nocite|c|cite|nb|nonbuf)( |$))'
+    or_refuse: expected one simulation, with the usual options
+  - of: '^(run|shell|timer|group|delete_bonds) '
+    only: '^(run \S+( upto| (start|stop|post) \S+| pre yes)*$|shell mkdir |timer( (off|loop|normal|full|sync|nosync))+$|group \S+ (region|type|id|molecule|variable|include|subtract|union|intersect|empty|clear|delete)\b|delete_bonds .* remove)'
+    or_refuse: a restart cannot repeat this form of the command
+  - of: '^pair_style '
+    only: "^pair_style (hybrid\\S* )?(\
+      none|zero|soft|table|lj\\w*|coul|tip4p|buck\\w*|born|morse|yukawa|gauss|mie|nm|beck|zbl|harmonic|cosine|colloid|hbond|dpd|gayberne|resquared|\
+      eam|meam|adp|eim|sw|tersoff|vashishta|airebo|rebo|rebomos|lcbop|edip|bop|atm|nb3b|comb3?|reaxff|reax|snap|mliap|pace|deepmd|gran|granular|body|line|tri|peri\
+      )(/| |$)"
+    lacks: '^pair_style .* (srp|tracker|python|kim|mliappy|unified|dsmc|lepton)\b'
+    or_refuse: expected a pair style whose state a restart is known to keep
+  - of: '^(bond|angle|dihedral|improper)_style '
+    only: "^\\S+( (hybrid|none|zero|nocoeff|harmonic|fene|morse|class2|gromos|nonlinear|charmm\\w*|cosine|opls|multi|nharmonic|fourier|helix|\
+      cvff|umbrella|spica|table|linear|spline|[0-9]+)(/\\S+)?)+$"
+    or_refuse: expected a style whose state a restart is known to keep
+  - of: '^fix '
+    only: "^fix \\S+ \\S+ (\
+      (nve|nvt|npt|nph)(/(sphere|asphere|body))?|nve/(limit|noforce|line|tri)|nvt/sllod|rigid(/(nve|nvt|npt|nph))?(/small)?|move|\
+      langevin|temp/(berendsen|rescale|csvr|csld)|press/berendsen|heat|ehex|deform|shake|rattle|momentum|recenter|enforce2d|\
+      setforce|addforce|aveforce|lineforce|planeforce|freeze|gravity|efield|viscous|drag|indent|restrain|spring|spring/self|\
+      wall/(reflect|lj93|lj126|lj1043|harmonic|morse|region|gran|gran/region)|deposit|qeq/(reaxff|reax|point|shielded)|property/atom|cmap|balance|\
+      print|ave/(time|chunk|histo|atom|correlate)|reaxff/bonds\
+      )(/(omp|kk|gpu|intel))?( |$)"
+    or_refuse: expected a fix whose state a restart is known to keep
+  - lacks: '^fix \S+ \S+ (ave/.* ave (running|window)|langevin\S* .* (tally yes|gjf)|wall/gran .* wiggle |rigid.* (infile|reinit|custom) |deform.* (variable |in several runs)|\S+ .*\$\(\S*elapsed)'
+    or_refuse: a restart file lacks the state of this fix in this form
+  - of: '^compute '
+    only: "^compute \\S+ \\S+ (\
+      temp(/(com|partial|region|sphere|asphere|body|deform|profile|ramp|chunk|cs))?|pressure|(pe|ke|stress|centroid/stress)(/atom)?|\
+      erotate/\\S+|ke/rigid|pair|bond|angle|dihedral|improper|group/group|heat/flux|com|gyration|dipole|rdf|adf|reduce(/region)?|slice|\
+      (centro|cna|coord|cluster|contact|orientorder|hexorder|entropy|displace|property|chunk)/atom|msd|vacf|\
+      (com|vcm|gyration|property)/chunk|(property|pair|bond|angle|dihedral|improper)/local\
+      )(/kk)?( |$)"
+    or_refuse: expected a compute whose state a restart is known to keep
+  - lacks: '^compute \S+ \S+ .* (average yes|ids once|refresh )'
+    or_refuse: a restart file lacks the state of this compute in this form
+  - of: '^variable '
+    only: "^variable \\S+ ((index|loop|world|string|format|getenv|internal|delete)\\b|(equal|atom|vector) (([^A-Za-z]|[0-9.][eE])*(\
+      [cfvidCF]2?_\\w+|\\$\\w|\\$\\{\\w+|:%[0-9.]*[efg]|\
+      (count|mass|charge|[xvf]cm|bound|gyration|ke|angmom|torque|inertia|omega|g?r?mask)\\([^()]*|\
+      sqrt|exp|ln|log|abs|sign|a?(sin|cos|tan)2?|ceil|floor|round|ternary|sum|min|max|ave|trap|slope|PI|\
+      ramp|stagger|logfreq[23]?|stride2?|vdisplace|[sc]wiggle|step|elapsed|elaplong|dt|time|\
+      atoms|bonds|angles|temp|press|[pk]e|e(total|vdwl|coul|pair|bond|angle|dihed|imp|mol|long|tail|nthalpy)|vol|density|\
+      l[xyz]|[xyz](lo|hi|lat)|p?[xyz][xyz]|cell\\w+|fmax|fnorm|id|mass|type|mol|radius|q|[vf]?[xyz]\
+      )(\\W|$))*([^A-Za-z]|[0-9.][eE])*$)"
+    or_refuse: expected a variable that is known to have the same values after a restart
+  - if: {has: '^run .* start |^thermo_style .* elapsed .*in several runs'}
+    lacks: '^(variable|thermo_style) .*\belapsed\b'
+    or_refuse: a restart would count `elapsed' anew
+  - if: {has: '^(boundary .*[sm]|replicate |change_box |minimize |fix \S+ \S+ \S*(np[th]|deform|press/))'}
+    lacks: '^(fix \S+ \S+ wall/[^r]|region ).* EDGE\b'
+    or_refuse: the box may have another edge after a restart; expected a number, as by $(xlo)
+  - of: '^dump '
+    only: '^dump \S+ \S+ ((atom|custom|xyz|extxyz|local|yaml) \S+ [^% ]+( |$)|(atom|custom|xyz|extxyz|local|cfg|image)\S* \S+ \S*\*)'
+    lacks: '^dump( \S+){4} [^* ]*\.(gz|bz2|zst|xz|lzma|lz4|bin|lammpsbin)( |$)'
     or_refuse: expected a dump in plain text, or one file for each step
-  - lacks: '^\s*dump\s+\S+\s+\S+\s+\S+\s+\S+\s+[^* \t]*\$[^* \t]*(\s|$)'
-    or_warn: this file's name has a variable, so after a failure it has the frames since the last restart twice
-  - has: '^\s*restart\s+[0-9]+\s+([^$% \t]+|\S+\s+\S+)\s*$'
-    or_warn: a failure costs all work since the last time limit; a line such as `restart 10000 run.restart' avoids that
+  - lacks: '^dump_modify .* (every/time|maxfiles|units yes|LAST)\b'
+    or_refuse: expected frames that do not depend on earlier ones
 stop: {file: '{folder}/stop', seconds: 60}
-restart:
-  files: ['{folder}/restart.{step}', '{stem}{step}{tail}']
-  whole: when_closed
-  ending: 'LammpS RestartT'
-go_on:
-  # A restart file replaces the pair style, but many styles store nothing in it.
-  - if: {has: '^\s*pair_coeff\s'}
-    replace: '^[ \t]*(pair_style\s.*)\n(.*\n)*[ \t]*(create_box|read_data)\s.*'
-    with: "{0}\n{1}"
-  - {replace: '^[ \t]*(create_box|read_data)\s.*', with: 'read_restart "{restart}"'}
-  - replace: '^[ \t]*(create_atoms|replicate|delete_atoms|displace_atoms|set|velocity|group|minimize|reset_timestep)\s.*'
-    with: ''
-  - replace: '^[ \t]*dump\s+(\S+)\s+\S+\s+\S+\s+\S+\s+[^* \t]+([ \t].*)?$'
-    with: "{0}\ndump_modify {1} append yes delay {step+1}"
-  - {replace: '^[ \t]*(log\s+\S+).*', with: '{1} append'}
-  - {if: {in: line, lacks: ' -l(og)? none'}, drop: [-l, -log], add: [-log, none], replace: '\`', with: "log \"{log}\" append\n"}
-start:
-  - if: {has: '^\s*restart\s+[0-9]+\s+\S+\s+\S+\s*$'}
-    replace: '^[ \t]*run\s'
-    with: "restart {every} \"{folder}/restart.*\"\n{0}"
-  - replace: '^[ \t]*run\s.*'
-    with: |-
-      variable onward_stop equal "is_file({folder}/stop)"
-      fix onward_stop all halt 20 v_onward_stop > 0 error continue
-      run {steps} upto start 0 stop {steps}
-      unfix onward_stop
-      if "$(step) < {steps}" then "write_restart '{folder}/restart.*'" quit
-      print "The run has reached its last step." file "{folder}/finished" screen no
+restart: {files: '{folder}/restart.{step}', whole: always}
 finished: {in: '{folder}/finished', has: '.'}
-outputs:
-  - named_by: '^\s*dump\s+\S+\s+\S+\s+[acl]\S+\s+\S+\s+([^*$ \t]+)(\s|$)'
-    frame: 'ITEM: TIMESTEP\n([0-9]+)\n'
-  - named_by: '^\s*dump\s+\S+\s+\S+\s+xyz\s+\S+\s+([^*$ \t]+)(\s|$)'
-    frame: '[0-9]+\n *Atoms. Timestep: ([0-9]+)'
+shrinks: {lacks: '^\s*processors(\s+[^* \t]+){3}'}
 results: ['*.dump', '*.lammpstrj', 'dump.*']
 tolerance: 2

@@ -11,6 +11,11 @@ values:
     - {if: {in: line, has: ' -parallel( |$)'}, text: processor}
   alone: {if: {in: line, lacks: ' -parallel( |$)'}, text: '{case}'}
 checks:
+  - of: '^\s*stopAt\s'
+    only: 'stopAt\s+endTime\s*;'
+    or_refuse: expected the line `stopAt endTime;'
+  - lacks: '^\s*functions\b'
+    or_warn: each start begins new files in postProcessing, and after a failure these overlap
   - has: '(^|;)\s*startFrom\s+latestTime\s*;'
     or_refuse: expected the line `startFrom latestTime;'
   - lacks: '^\s*purgeWrite\s+1\s*;'

@@ -31,6 +31,7 @@ libbase_la_SOURCES = \
 	src/base/stream_files.c \
 	src/base/stream_files.h \
 	src/base/job_step.h \
+	src/base/recipe_notes.h \
 	src/base/mounts.h \
 	src/base/old_libc.h \
 	src/base/ports.c \

@@ -9,4 +9,6 @@ libonward_entry_la_SOURCES = \
 	src/entry/batch_signals.c \
 	src/entry/constructor.h \
 	src/entry/python_command.c \
+	src/entry/restart_notes.c \
+	src/entry/restart_notes.h \
 	src/entry/written_files.c

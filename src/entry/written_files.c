@@ -1,7 +1,8 @@
 /* written_files.c - lists the files that the processes of a job step write, in a batch job.
  *
  * The launcher keeps these outputs from the job script (doc/developers/outputs.md). Only one call
- * changes here: a shell or tee appends to a rank's log, where it would empty it in a restart. */
+ * changes here: a shell or tee appends to a rank's log, where it would empty it in a restart.
+ * The same wrappers serve restart_notes.h. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +17,7 @@
 #include "base/job_step.h"
 #include "base/match.h"
 #include "entry/constructor.h"
+#include "entry/restart_notes.h"
 
 /* A process that unpacks a data set must not write to the run directory for each file. */
 enum { MOST_FILES = 1000, MOST_ENTRIES = 2000, SEEN_SLOTS = 1024 };
@@ -86,6 +88,8 @@ static int note(int result, char letter, int directory, const char *path)
     int reason = errno;
     if (result >= 0 && letter && *list_path && entry_count < MOST_ENTRIES)
         add_entry(letter, directory, path);
+    if (result >= 0 && letter == WRITTEN_TREE)
+        restart_notes_after_rename(path);
     errno = reason;
     return result;
 }
@@ -110,6 +114,8 @@ static bool is_log(int directory, const char *path)
 
 static int choose_flags(int directory, const char *path, int flags)
 {
+    if (directory == AT_FDCWD && path && *path != '/')
+        restart_notes_resume();
     bool appends = may_open_log && (flags & O_TRUNC) && is_log(directory, path);
     return appends ? (flags & ~O_TRUNC) | O_APPEND : flags;
 }
@@ -144,6 +150,7 @@ static char choose_letter(int flags)
 
 #define FOPEN(name)                                                                                \
     WRAPPER(FILE *, name, (const char *path, const char *mode),                                    \
+        path = restart_notes_before_open(path, mode);                                              \
         FILE *file = next(path, may_open_log && *mode == 'w' && is_log(AT_FDCWD, path) ? "a" : mode); \
         if (file && strpbrk(mode, "wa+"))                                                          \
             note(0, *mode == 'a' ? WRITTEN_APPENDED : WRITTEN_FILE, AT_FDCWD, path);               \
@@ -158,6 +165,7 @@ OPEN(openat, at, (int at, const char *path), (at, path))
 OPEN(openat64, at, (int at, const char *path), (at, path))
 FOPEN(fopen)
 FOPEN(fopen64)
+WRAPPER(int, fputs, (const char *text, FILE *file), restart_notes_before_print(text); return next(text, file);)
 MAKE(creat, WRITTEN_FILE, AT_FDCWD, (const char *path, mode_t mode), (path, mode))
 MAKE(creat64, WRITTEN_FILE, AT_FDCWD, (const char *path, mode_t mode), (path, mode))
 MAKE(mkdir, WRITTEN_FILE, AT_FDCWD, (const char *path, mode_t mode), (path, mode))

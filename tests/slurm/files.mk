@@ -6,6 +6,7 @@ slurm_quick_tests = tests/slurm/quick.slurm tests/slurm/job_script.slurm tests/s
 slurm_tests = \
 	tests/slurm/generated.slurm \
 	tests/slurm/recipes.slurm \
+	tests/slurm/recipe_jobs.slurm \
 	tests/slurm/grow.slurm \
 	tests/slurm/trainers.slurm \
 	tests/slurm/script.slurm \

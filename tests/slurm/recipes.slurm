@@ -12,7 +12,7 @@ start_slurm 3
 # Each function sets the code's line, a command that prepares its input, and one whose number grows with its work.
 gromacs() {
     line='gmx_mpi mdrun -deffnm md -reprod -dlb no -ntomp 1 -cpt 0.02' progress='cat md.trr | wc -c'
-    variables="LD_LIBRARY_PATH=$CODES_DIR/gromacs/lib" exact='md.gro md.trr md.xtc' near=''
+    variables="LD_LIBRARY_PATH=$CODES_DIR/gromacs/lib GMXLIB=$CODES_DIR/gromacs/usr/share/gromacs/top" exact='md.gro md.trr md.xtc' near=''
     prepare='awk -f start.awk >start.gro && gmx grompp -f md.mdp -c start.gro -p argon.top -o md.tpr'
 }
 espresso() {

@@ -206,7 +206,7 @@ static int find_recipe(struct recipe_drill *drill, struct texts *line, struct er
     int code = recipe_find(&drill->use, step_line_find_command(launcher, line), wanted, error);
     json_t *warnings = json_array();
     if (code == ONWARD_OK && drill->use.recipe)
-        code = recipe_use_check(&drill->use, warnings, error);
+        code = recipe_run_check(&drill->use, warnings, error);
     for (size_t i = 0; i < json_array_size(warnings); i++)
         printf("warning: %s\n", json_string_value(json_array_get(warnings, i)));
     json_decref(warnings);

@@ -263,6 +263,8 @@ bool ending_is_there(const struct launch_options *options, const struct rundir *
  * ended by `onward stop' is not requeued. */
 static bool has_more_to_do(const struct supervise_result *result, int exit_code)
 {
+    if (result->cannot_go_on)
+        return false;
     if (result->signal)
         return exit_code != 0;
     if (result->program_status == exit_code)

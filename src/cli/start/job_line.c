@@ -20,6 +20,7 @@
 #include "launch/batch/job_end.h"
 #include "launch/batch/line_match.h"
 #include "launch/follow/event.h"
+#include "launch/recipe/remade_input.h"
 #include "store/rundir/run_file.h"
 
 enum { TEXT_BYTES = 1024, MOST_TASKS = 1000000 };
@@ -105,6 +106,20 @@ static void use_labels(struct search *search)
 
 /* ---- a task that exists ---- */
 
+/* Equal lines, as in a loop over replicas, differ only in such an input. */
+static void put_input_back(const struct search *search, const json_t *entry,
+                           const struct rundir *rundir)
+{
+    json_t *entries = job_book_list(&decision.line.book);
+    size_t equals = 0;
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        equals += json_equal(json_object_get(json_array_get(entries, i), "words"),
+                             json_object_get(entry, "words"));
+    json_decref(entries);
+    if (equals == 1 || search->options->task)
+        remade_input_put_back(rundir_path(rundir), (double)event_number(search->own, "begin_s"));
+}
+
 /* The line's files may tell which of several equal lines this is. */
 static bool has_other_inputs(struct search *search, const struct candidate *candidate,
                              const struct rundir *rundir)
@@ -154,6 +169,8 @@ static bool weigh(struct search *search, json_t *entry, struct candidate *candid
     bool is_last_resort = rundir && is_earlier && !candidate->words && !candidate->is_complete;
     if (is_last_resort && !(candidate->words = line_entry_match_counted(entry, search->own)))
         note_unfinished(search, entry, text);
+    if (candidate->words && is_earlier && remade_input_is_kept(rundir_path(rundir)))
+        put_input_back(search, entry, rundir);
     candidate->has_other_inputs = candidate->words && has_other_inputs(search, candidate, rundir);
     rundir_close(rundir);
     candidate->distance = line_entry_count_variables(entry, search->own, NULL) +
@@ -349,6 +366,8 @@ static int take_named_task(struct search *search, struct error *error)
                             NULL); /* Or else it stays complete. */
     if (rundir && is_earlier && (is_listed || !found.is_complete))
         found.words = line_entry_match(found.entry, search->own, NULL);
+    if (found.words)
+        put_input_back(search, found.entry, rundir);
     rundir_close(rundir);
     found.has_other_inputs = true; /* The start compares them. */
     if (found.words)

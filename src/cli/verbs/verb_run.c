@@ -407,10 +407,11 @@ static void mention_recipe(const struct run_input *input)
     struct error error;
     use.words = (char *const *)input->line.programs.at;
     use.word_count = input->line.programs.count;
-    if (input->is_plain && !input->launch.quiet && !*input->plain.restart_command &&
-        recipe_find(&use, 0, NULL, &error) == ONWARD_OK && use.recipe)
-        say("the recipe %.100s can stop this code and go on from its restart files, but only under "
-            "`onward srun' or `onward exec mpirun'",
+    if (input->is_plain && !*input->plain.restart_command && !*input->plain.restart_file &&
+        recipe_find(&use, 0, getenv(RECIPE_VARIABLE), &error) == ONWARD_OK && use.recipe)
+        say("warning: this verb uses no recipe, so each restart runs the same line from its "
+            "beginning. "
+            "With `onward exec mpirun' or `onward srun', the recipe %.100s continues the code",
             use.name);
     recipe_use_clear(&use);
 }

@@ -244,10 +244,14 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
         is_usable[host] = places->list[host].share > 0;
     bool has_loss = memcmp(is_usable, step->is_usable, sizeof is_usable) != 0;
     bool goes_on = step->start.launcher.pid > 0 && !has_lost_node(step, is_usable) &&
-                   (step->wish == JOB_STEP_RESEAT || has_loss || step_recipe_is_used(step));
+                   (step->wish == JOB_STEP_RESEAT || has_loss || step_recipe_is_used(step) ||
+                    step->recipe.run.is_declined);
     memcpy(step->is_usable, is_usable, sizeof is_usable);
     step->wish = JOB_STEP_NO_WISH;
-    int code = ONWARD_OK;
+    int code = !goes_on && step->recipe.run.is_declined ? step_recipe_begin_declined(step, error)
+                                                        : ONWARD_OK;
+    if (code != ONWARD_OK)
+        return code;
     if (!goes_on && step->start_count > 0 && lacks_state(step))
         task_warn(step->task, "no training had been found in the job step, so it begins anew");
     if (!goes_on && (has_step = step_nodes_choose(step)))
@@ -581,7 +585,7 @@ void job_step_conclude(struct job_step *step)
     if (!step->settings)
         return;
     step_start_end(step, lacks_state(step));
-    if (step_recipe_is_used(step))
+    if (step_recipe_is_used(step) || step->recipe.run.is_declined)
         step_recipe_conclude(step);
     if (step->start_count > 0 && lacks_state(step) && !step->start.is_declined &&
         step->exit_status == 0)

@@ -199,7 +199,7 @@ static void add_own_options(const struct step_line_plan *plan, struct texts *wor
     texts_add(words, "%s", plan->nodes);
     if (add_option(plan, OPTION_NODE_COUNT, NULL, words))
         texts_add(words, "%u", plan->node_count);
-    if (plan->task_count > 0 && !find_given(plan, OPTION_TASK_COUNT) &&
+    if (plan->task_count > 0 && (plan->is_shrunk || !find_given(plan, OPTION_TASK_COUNT)) &&
         add_option(plan, OPTION_TASK_COUNT, NULL, words))
         texts_add(words, "%u", plan->task_count);
 }
@@ -241,6 +241,8 @@ static bool is_dropped(const struct step_line_plan *plan, enum option_role role)
     case OPTION_PLACES:
     case OPTION_EXCLUDES:
         return plan->nodes != NULL;
+    case OPTION_TASK_COUNT:
+        return plan->is_shrunk;
     case OPTION_RELATIVE:
         return plan->nodes || count_first_nodes(plan) > 0;
     case OPTION_EXCLUSIVE:

@@ -20,6 +20,7 @@ struct step_line_plan {
     const char *nodes;               /* with commas */
     const char *healthy_nodes;       /* these, and then the spares */
     uint32_t node_count, task_count; /* 0: not known */
+    bool is_shrunk;                  /* These counts are lower than the user's. */
     const struct texts *renames;     /* OLD=NEW for names and addresses */
     bool renames_variables;          /* The environment is as old as the line. */
 

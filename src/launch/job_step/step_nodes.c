@@ -97,6 +97,41 @@ static bool take_spares(struct job_step *step, const struct batch_steps *others)
     return true;
 }
 
+static void regain_full_size(struct step_record *record)
+{
+    while (record->layout.node_count < record->full.node_count)
+        record->layout.nodes[record->layout.node_count++] = LAYOUT_NONE;
+    if (record->full.task_count > 0)
+        record->layout.task_count = record->full.task_count;
+    record->full.node_count = record->full.task_count = 0;
+}
+
+/* Each node keeps its number of ranks. With less than half of the nodes, the queue is the better
+ * way. */
+static bool shrink(struct job_step *step)
+{
+    struct step_record *record = &step->record;
+    struct layout *layout = &record->layout;
+    bool is_fit[HOSTS_MAX] = {false};
+    uint32_t node_count = 0;
+    for (uint32_t host = 0; host < step->task->places->count; host++)
+        node_count += is_fit[host] = step->is_usable[host] && !step->nodes.is_barred[host];
+    uint32_t task_count =
+        (uint32_t)((uint64_t)layout->task_count * node_count / layout->node_count);
+    if (!recipe_use_says(&step->recipe.run.use, "shrinks") || task_count == 0 ||
+        2 * node_count < layout->node_count || node_count == step->nodes.failed_count)
+        return false;
+    task_say(step->task,
+             "onward: the job has no spare, so the code goes on with %u of its %u ranks, which "
+             "changes its rounding; the next allocation has all again",
+             task_count, layout->task_count);
+    record->full.node_count = layout->node_count;
+    record->full.task_count = layout->task_count;
+    layout->task_count = task_count;
+    layout_take_nodes(layout, is_fit, step->task->places->count);
+    return true;
+}
+
 /* A job script's first start leaves the choice to the launcher, as without onward.
  *
  * A step that has lost a node keeps its resources for a minute or more. An overlapping step need
@@ -128,5 +163,7 @@ bool step_nodes_choose(struct job_step *step)
     if (layout->node_count == 0)
         return are_all_usable || step->start_count == 0;
     bar_doubted(step);
-    return (takes_spares || are_all_usable) && take_spares(step, &steps);
+    regain_full_size(&step->record);
+    return (takes_spares || are_all_usable) &&
+           (take_spares(step, &steps) || (!are_all_usable && shrink(step)));
 }

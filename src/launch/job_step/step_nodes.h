@@ -21,7 +21,8 @@ struct step_nodes {
     bool is_barred[HOSTS_MAX];
     bool is_new[HOSTS_MAX]; /* the spares that have come last */
     bool has_spare, is_doubted;
-    int64_t spare_step; /* how far the task was when they came */
+    int64_t spare_step;    /* how far the task was when they came */
+    uint32_t failed_count; /* The code has failed on so few nodes. */
     struct step_failure newest, before_spare;
 };
 

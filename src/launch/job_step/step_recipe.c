@@ -11,6 +11,7 @@
 #include "launch/follow/event.h"
 #include "launch/job_step/job_step.h"
 #include "launch/job_step/step_line.h"
+#include "launch/recipe/restart_note.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_completion.h"
 
@@ -43,6 +44,8 @@ static void pass_warnings(struct job_step *step)
     json_t *warnings = step->recipe.run.warnings;
     for (size_t i = 0; i < json_array_size(warnings); i++) {
         snprintf(text, sizeof text, "%s", json_string_value(json_array_get(warnings, i)));
+        for (char *blank = text; (blank = strpbrk(blank, "\t\n"));)
+            *blank = ' ';
         task_warn(step->task, run_file_mend_text(text));
     }
     json_array_clear(warnings);
@@ -65,6 +68,21 @@ int step_recipe_open(struct job_step *step, struct error *error)
     return recipe_run_open(run, rundir_path(step->task->settings->rundir),
                            step_line_find_command(step->settings->launcher, line),
                            step->record.number == 0, error);
+}
+
+/* A stop before the job's limit would only take time from the code. */
+int step_recipe_begin_declined(struct job_step *step, struct error *error)
+{
+    struct task *task = step->task;
+    task->result->cannot_go_on = true;
+    if (step->start_count > 0 || task->settings->succession.won.term > 0)
+        return error_set(error, ONWARD_ERR_IO,
+                         "%.60s was interrupted, and its recipe cannot continue it",
+                         step->record.line.at[0]);
+    pass_warnings(step);
+    if (task->settings->job.follows_limit)
+        unsetenv("ONWARD_END_TIME");
+    return ONWARD_OK;
 }
 
 void step_recipe_close(struct job_step *step)
@@ -116,6 +134,9 @@ void step_recipe_set_variables(const struct job_step *step, struct texts *enviro
     const char *name = stops_badly ? "SLURM_WAIT" : "SLURM_KILL_BAD_EXIT";
     if (step_recipe_is_used(step) && !texts_get(environment, name))
         texts_set(environment, name, "%s", stops_badly ? "60" : "1");
+    const json_t *switches = json_object_get(step->recipe.run.use.recipe, "switches");
+    for (size_t i = 0; i < json_array_size(switches); i++)
+        texts_set(environment, json_string_value(json_array_get(switches, i)), "1");
 }
 
 /* ---- a stop ---- */
@@ -139,6 +160,20 @@ static void ask(struct job_step *step)
                                "signal", "number", (json_int_t)step->record.number, "signal",
                                json_integer_value(number), "program", run_file_mend_text(program),
                                "size_variable", step->settings->launcher->size_variable));
+}
+
+/* A container or a wrapper may keep onward's libraries from the code. */
+static void look_for_first_rank(struct job_step *step)
+{
+    struct step_recipe *recipe = &step->recipe;
+    bool is_missing = recipe_run_is(&recipe->run, "is_followed") &&
+                      step->start.search.is_complete && !*recipe->run.restart.path &&
+                      clock_now_s() > step->start.begun_s + quiet_s &&
+                      !restart_note_is_followed(&recipe->run.use);
+    if (is_missing && !step->task->result->cannot_go_on)
+        task_warn(step->task, "the code has not loaded onward's library so far, and cannot be "
+                              "continued without it: expected LD_PRELOAD to reach its first rank");
+    step->task->result->cannot_go_on = is_missing;
 }
 
 void step_recipe_look(struct job_step *step, bool is_last)
@@ -166,6 +201,7 @@ void step_recipe_look(struct job_step *step, bool is_last)
         return;
     recipe->prune_s = now_s + prune_every_s;
     restart_set_prune(&recipe->run.use, KEPT_RESTARTS);
+    look_for_first_rank(step);
 }
 
 bool step_recipe_is_stopping(const struct job_step *step)
@@ -225,13 +261,18 @@ enum recipe_end step_recipe_judge(struct job_step *step)
 
 /* With several nodes, any exit status may follow from the loss of one. MPICH's launcher ends with
  * the bare number of a signal. */
-bool step_recipe_may_go_on(const struct job_step *step)
+bool step_recipe_may_go_on(struct job_step *step)
 {
     int status = step->exit_status;
     bool is_killed = status == 128 + SIGKILL || status == SIGKILL || status == 128 + SIGTERM;
     bool may_be_node =
         step->record.layout.node_count > 1 && step->recipe.idle_failures == 1 &&
         (step->start_count > 1 || step->start.ended_s > step->start.begun_s + early_s);
+    /* The code may not be able to divide its system among so few ranks. */
+    if (step->record.full.node_count > 0 && !is_killed && step->recipe.idle_failures > 0) {
+        step->nodes.failed_count = step->record.layout.node_count;
+        return true;
+    }
     return is_killed || may_be_node || step->recipe.idle_failures == 0;
 }
 
@@ -260,7 +301,8 @@ static void correct_stop(struct job_step *step)
         rundir_check_fence(task->settings->rundir, NULL) != ONWARD_OK)
         return;
     if (recipe->ends_task) /* A time limit, also the code's own, leads to the next allocation. */
-        result->was_asked_to_stop = recipe->asked_s == 0 && !recipe_run_has_own_limit(&recipe->run);
+        result->was_asked_to_stop =
+            recipe->asked_s == 0 && !recipe_use_says(&recipe->run.use, "own_limit");
     bool is_complete = recipe_run_is(&recipe->run, "is_finished") && record_completion(task);
     if (is_complete || recipe->has_stopped) {
         result->exit_code = is_complete ? 0 : EXIT_RESUMABLE;
@@ -278,6 +320,9 @@ static void correct_stop(struct job_step *step)
 
 void step_recipe_conclude(struct job_step *step)
 {
+    if (step->recipe.run.is_declined)
+        snprintf(step->recipe.text, sizeof step->recipe.text,
+                 "nothing is saved, so a resume begins anew");
     correct_stop(step);
     step->task->watch.status.step_count = RUNDIR_ENDLESS_STEPS; /* The members count no steps. */
 }

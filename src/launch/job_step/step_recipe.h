@@ -22,6 +22,8 @@ struct step_recipe {
 };
 
 int step_recipe_open(struct job_step *step, struct error *error);
+/* Call this before each start of a line that its recipe has declined. Only the first succeeds. */
+int step_recipe_begin_declined(struct job_step *step, struct error *error);
 void step_recipe_close(struct job_step *step);
 bool step_recipe_is_used(const struct job_step *step);
 /* Returns whether the code has finished or stopped, so that no further start is wanted. */
@@ -31,7 +33,8 @@ bool step_recipe_is_over(const struct job_step *step);
 int step_recipe_prepare(struct job_step *step, struct texts *line, char input[PATH_MAX],
                         struct error *error);
 
-/* Sets the variables by which the site's launcher ends once one rank has failed. */
+/* Sets the recipe's variables, and those by which the site's launcher ends once one rank has
+ * failed. */
 void step_recipe_set_variables(const struct job_step *step, struct texts *environment);
 
 /* Call this in each turn while the code runs. It asks for the stop if that is due, or if is_last.
@@ -43,7 +46,7 @@ bool step_recipe_is_stopping(const struct job_step *step);
 /* Call this once the site's launcher has ended, or right before it is killed. */
 enum recipe_end step_recipe_judge(struct job_step *step);
 /* Returns whether another start may get further than the one that has failed. */
-bool step_recipe_may_go_on(const struct job_step *step);
+bool step_recipe_may_go_on(struct job_step *step);
 /* Returns a number that grows with the code's progress, for the budget of restarts. */
 int64_t step_recipe_progress(const struct job_step *step);
 

@@ -71,6 +71,9 @@ int step_record_save(const struct step_record *record, const char *run, const st
         json_array_append_new(nodes, *node < places->count
                                          ? json_string(places->list[*node].host.name)
                                          : json_null());
+    for (uint32_t i = layout->node_count; i < record->full.node_count; i++)
+        json_array_append_new(nodes, json_null());
+    uint32_t task_count = record->full.task_count ? record->full.task_count : layout->task_count;
     for (const struct layout_rank *rank = layout->ranks; rank < layout->ranks + layout->rank_count;
          rank++)
         json_array_append_new(
@@ -82,7 +85,7 @@ int step_record_save(const struct step_record *record, const char *run, const st
                                    record->launchers, "python", record->python, "number",
                                    (json_int_t)record->number, "line", texts_encode(&record->line),
                                    "line_nodes", texts_encode(&record->line_nodes), "nodes", nodes,
-                                   "tasks", (int)layout->task_count, "ranks", ranks),
+                                   "tasks", (int)task_count, "ranks", ranks),
                          error);
 }
 

@@ -10,6 +10,9 @@
 
 struct step_record {
     struct layout layout;
+    struct {
+        uint32_t node_count, task_count;
+    } full; /* of a step that goes on with fewer, or 0. Only the full size is stored. */
     /* The line that a job script has given last, and the nodes that its step ran on at first. Each
      * text has a node's name and then its addresses, with blanks. */
     struct texts line, line_nodes;

@@ -205,12 +205,14 @@ static bool build_line(struct job_step *step, const struct texts *given, struct 
         .healthy_nodes = healthy_nodes,
         .node_count = step->record.layout.node_count,
         .task_count = step->record.layout.task_count,
+        .is_shrunk = step->record.full.node_count > 0,
         .renames = &renames,
         .job_nodes = &job_nodes,
         .renames_variables = !settings->is_resumed || succession->won.term > 0,
         .folder = step->start.folder,
         .mounts = mounts,
-        .entry = settings->entry,
+        /* A Python around the code would follow the same files. */
+        .entry = recipe_run_is(&step->recipe.run, "is_followed") ? "" : settings->entry,
         .entry_library = settings->entry_library,
         .files_library = settings->files_library};
     bool is_built = step_line_build(&plan, line) && !environment.lacks_memory &&
@@ -246,6 +248,7 @@ int step_start_begin(struct job_step *step, struct error *error)
     if (has_recipe && recipe_run_is(&step->recipe.run, "is_running"))
         await_last_writes(step);
     memset(start, 0, sizeof *start);
+    start->is_declined = step->recipe.run.is_declined;
     int code = make_folder(step, error);
     if (step_recipe_is_over(step))
         return code;

@@ -2,6 +2,14 @@
 liblaunch_la_SOURCES += \
 	src/launch/recipe/kept_files.c \
 	src/launch/recipe/kept_files.h \
+	src/launch/recipe/lammps_input.c \
+	src/launch/recipe/lammps_input.h \
+	src/launch/recipe/lammps_plan.c \
+	src/launch/recipe/lammps_plan.h \
+	src/launch/recipe/lammps_start.c \
+	src/launch/recipe/lammps_start.h \
+	src/launch/recipe/lammps_variables.c \
+	src/launch/recipe/lammps_variables.h \
 	src/launch/recipe/output_cut.c \
 	src/launch/recipe/output_cut.h \
 	src/launch/recipe/own_output.c \
@@ -20,5 +28,9 @@ liblaunch_la_SOURCES += \
 	src/launch/recipe/recipe_stop.h \
 	src/launch/recipe/recipe_use.c \
 	src/launch/recipe/recipe_use.h \
+	src/launch/recipe/remade_input.c \
+	src/launch/recipe/remade_input.h \
+	src/launch/recipe/restart_note.c \
+	src/launch/recipe/restart_note.h \
 	src/launch/recipe/restart_set.c \
 	src/launch/recipe/restart_set.h

@@ -100,6 +100,23 @@ int kept_files_copy(const char *from, const char *to, struct pulse pulse, struct
     return kept_files_copy_end(from, 0, to, pulse, error);
 }
 
+int kept_files_shed_lock(const char *path, struct pulse pulse, struct error *error)
+{
+    char real[PATH_MAX], copy[PATH_MAX + 16];
+    struct flock lock = {.l_type = F_WRLCK};
+    int fd = realpath(path, real) ? open(real, O_RDWR | O_CLOEXEC) : -1;
+    bool is_locked = fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+    if (fd >= 0)
+        close(fd);
+    if (!is_locked)
+        return ONWARD_OK;
+    snprintf(copy, sizeof copy, "%s.unlocked", real);
+    int code = kept_files_copy(real, copy, pulse, error);
+    if (code == ONWARD_OK && rename(copy, real) != 0)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "replacing the locked %.500s", real);
+    return code;
+}
+
 void kept_files_forget(const char *folder)
 {
     char kept[PATH_MAX];

@@ -29,6 +29,9 @@ int kept_files_copy(const char *from, const char *to, struct pulse pulse, struct
 /* The same for the bytes from `offset` on. */
 int kept_files_copy_end(const char *from, int64_t offset, const char *to, struct pulse pulse,
                         struct error *error);
+/* Puts a copy in the place of a locked file. A file server keeps the lock of a dead node for
+ * minutes, or until that node returns. */
+int kept_files_shed_lock(const char *path, struct pulse pulse, struct error *error);
 /* Copies from the position of one descriptor to that of the other. Sets errno. */
 bool kept_files_pour(int from, int to, struct pulse pulse);
 

@@ -7,6 +7,7 @@
 
 #include "base/match.h"
 #include "launch/follow/event.h"
+#include "launch/recipe/lammps_start.h"
 #include "store/io/file.h"
 
 struct changing {
@@ -153,8 +154,8 @@ static int write_copy(struct changing *changing, const char *folder, char path[P
                                 changing->use->path, input);
 }
 
-int recipe_change(const struct recipe_use *use, bool goes_on, const char *folder,
-                  struct recipe_start *start, struct error *error)
+int recipe_change(const struct recipe_use *use, const struct restart_set *restart,
+                  const char *folder, struct recipe_start *start, struct error *error)
 {
     struct changing changing = {use, start->words = json_array(), NULL, error};
     int code = ONWARD_OK;
@@ -162,7 +163,9 @@ int recipe_change(const struct recipe_use *use, bool goes_on, const char *folder
     for (uint32_t i = 0; code == ONWARD_OK && i < use->word_count; i++)
         if (json_array_append_new(changing.words, json_string_nocheck(use->words[i])) != 0)
             code = error_set(error, ONWARD_ERR_MEMORY, "no memory for the line of the job step");
-    if (code == ONWARD_OK && goes_on)
+    if (code == ONWARD_OK && recipe_use_is_lammps(use))
+        code = lammps_start_write(use, restart, &changing.text, error);
+    if (code == ONWARD_OK && *restart->path)
         code = apply(&changing, json_object_get(use->recipe, "go_on"));
     if (code == ONWARD_OK)
         code = apply(&changing, json_object_get(use->recipe, "start"));

@@ -2,7 +2,7 @@
 #ifndef LAUNCH_RECIPE_CHANGE_H
 #define LAUNCH_RECIPE_CHANGE_H
 
-#include "launch/recipe/recipe_use.h"
+#include "launch/recipe/restart_set.h"
 
 struct recipe_start {
     json_t *words;        /* the whole line; the caller releases it */
@@ -11,7 +11,7 @@ struct recipe_start {
 
 /* Applies `go_on` if there is a restart, and then `start`. A changed input is written to a file in
  * `folder`, which takes the place of the user's. */
-int recipe_change(const struct recipe_use *use, bool goes_on, const char *folder,
-                  struct recipe_start *start, struct error *error);
+int recipe_change(const struct recipe_use *use, const struct restart_set *restart,
+                  const char *folder, struct recipe_start *start, struct error *error);
 
 #endif

@@ -41,8 +41,9 @@ struct shape {
     }
 #define ITEMS(key, of) KEY(key, MAPPING, .is_list = true, .shape = &of)
 #define TEST_KEYS                                                                                  \
-    ITEMS("if", test), KEY("in", FORM, ), KEY("after", EXPRESSION, ), KEY("has", EXPRESSION, ),    \
-        KEY("lacks", EXPRESSION, ), KEY("only", EXPRESSION, )
+    ITEMS("if", test), KEY("in", FORM, ), KEY("after", EXPRESSION, ), KEY("before", EXPRESSION, ), \
+        KEY("has", EXPRESSION, ), KEY("lacks", EXPRESSION, ), KEY("only", EXPRESSION, ),           \
+        KEY("of", EXPRESSION, .with = "only")
 
 static const struct shape test;
 static const struct shape test = {.keys = KEYS(TEST_KEYS), .one_of = LIST("has", "lacks", "only")};
@@ -75,6 +76,8 @@ static const struct shape output = {.keys = KEYS(KEY("files", FORM, .is_list = t
                                                  KEY("frame", EXPRESSION, )),
                                     .one_of = LIST("files", "named_by"),
                                     .bare = "files"};
+static const struct shape remade = {
+    .keys = KEYS(KEY("file", FORM, .is_needed = true), KEY("same", TEXT, .is_needed = true))};
 static const struct shape whole = {
     .keys = KEYS(KEY("program", TEXT, .is_list = true, .is_needed = true), ITEMS("if", test),
                  KEY("ignore_case", CHOICE, .choices = LIST("true", "false")),
@@ -82,7 +85,10 @@ static const struct shape whole = {
                  KEY("stop", MAPPING, .shape = &stop),
                  KEY("restart", MAPPING, .shape = &restart, .is_needed = true),
                  ITEMS("start", change), ITEMS("go_on", change), ITEMS("finished", test),
-                 ITEMS("own_limit", test), ITEMS("outputs", output),
+                 ITEMS("own_limit", test), ITEMS("outputs", output), ITEMS("follow", test),
+                 ITEMS("shrinks", test), KEY("locks", FORM, ),
+                 KEY("switches", TEXT, .is_list = true), KEY("remade", MAPPING, .shape = &remade),
+                 KEY("language", CHOICE, .choices = LIST("lammps")),
                  KEY("results", FORM, .is_list = true), KEY("tolerance", NUMBER, ))};
 
 struct reading {
@@ -215,7 +221,7 @@ static void check_presence(struct reading *reading, const yaml_node_t *node, con
 
 static void refuse_key(struct reading *reading, const yaml_node_t *name, const struct shape *shape)
 {
-    const char *known[20] = {NULL};
+    const char *known[32] = {NULL};
     char text[300];
     for (size_t i = 0; shape->keys[i].name; i++)
         known[i] = shape->keys[i].name;

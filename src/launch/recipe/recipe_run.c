@@ -11,17 +11,27 @@
 #include "base/say.h"
 #include "launch/batch/batch.h"
 #include "launch/follow/event.h"
+#include "launch/recipe/lammps_plan.h"
 #include "launch/recipe/output_cut.h"
 #include "launch/recipe/own_output.h"
+#include "launch/recipe/recipe_file.h"
 #include "launch/recipe/recipe_find.h"
+#include "launch/recipe/remade_input.h"
+#include "launch/recipe/restart_note.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 
 static const double default_stop_s = 60;
+static const char declined_file[] = "recipe.declined"; /* in the run directory, with the warning */
 
 bool recipe_run_is(const struct recipe_run *run, const char *flag_of_state)
 {
     return json_is_true(json_object_get(run->state, flag_of_state));
+}
+
+static bool is_followed(const struct recipe_run *run)
+{
+    return recipe_run_is(run, "is_followed");
 }
 
 static bool is_overwritten(const struct recipe_run *run)
@@ -66,18 +76,54 @@ static void mark_outputs(struct recipe_run *run)
 
 /* ---- the task ---- */
 
+int recipe_run_check(const struct recipe_use *use, json_t *warnings, struct error *error)
+{
+    int code =
+        (recipe_use_is_lammps(use) ? lammps_plan_check : recipe_use_check)(use, warnings, error);
+    return code == ONWARD_OK && restart_note_is_wanted(use) ? restart_note_check_program(use, error)
+                                                            : code;
+}
+
+static int decline(struct recipe_run *run, const char *path, const char *reason,
+                   struct error *error)
+{
+    char text[ERROR_TEXT_BYTES];
+    snprintf(text, sizeof text,
+             "%.340s. The recipe %.40s cannot continue that, so the line runs as "
+             "without onward: a failure or the time limit ends it",
+             reason, basename(run->use.name));
+    json_array_clear(run->warnings);
+    warn(run, text);
+    run->is_declined = true;
+    recipe_use_clear(&run->use);
+    return file_replace(path, text, strlen(text), error);
+}
+
+static void recall_decline(struct recipe_run *run, const char *path)
+{
+    char *text = recipe_use_read(path, 0);
+    if ((run->is_declined = text != NULL))
+        warn(run, text);
+    free(text);
+}
+
+/* The restarts of a task of release 0.6 have no notes, so it goes on by that release's recipe. */
+static int take_former_recipe(struct recipe_use *use, struct error *error)
+{
+    strncat(use->path, ".0.6", sizeof use->path - strlen(use->path) - 1);
+    recipe_use_clear(use);
+    return recipe_file_read(use->path, &use->recipe, error);
+}
+
 static int begin_task(struct recipe_run *run, struct error *error)
 {
-    struct error fault;
-    if (recipe_use_check(&run->use, run->warnings, &fault) != ONWARD_OK)
-        return error_set(error, fault.code,
-                         "the recipe %.100s could not continue this run: %.550s. With --no-recipe "
-                         "it runs, but begins anew after a failure or a time limit",
-                         run->use.name, fault.text);
     int code = file_make_directories(run->folder, error);
     if (code == ONWARD_OK)
         code = own_output_restore(run->folder, &run->owns_output, error);
+    if (code == ONWARD_OK && batch_now())
+        code = remade_input_keep(&run->use, run->folder, error);
     run->state = json_object();
+    set(run, "is_followed", json_boolean(restart_note_is_wanted(&run->use)));
     set(run, "name", json_string(run->use.name));
     set(run, "before", is_overwritten(run) ? json_object() : restart_set_list_old(&run->use));
     mark_outputs(run);
@@ -87,20 +133,31 @@ static int begin_task(struct recipe_run *run, struct error *error)
 int recipe_run_open(struct recipe_run *run, const char *run_path, uint32_t command, bool is_new,
                     struct error *error)
 {
-    char path[PATH_MAX];
+    char path[PATH_MAX], declined[PATH_MAX];
+    struct error fault;
     int code = file_join(run->folder, sizeof run->folder, run_path, RECIPE_FOLDER, error);
     if (code == ONWARD_OK)
         code = file_join(path, sizeof path, run->folder, RECIPE_STATE_FILE, error);
-    if (code != ONWARD_OK || (!is_new && access(path, F_OK) != 0))
+    if (code == ONWARD_OK)
+        code = file_join(declined, sizeof declined, run_path, declined_file, error);
+    if (code != ONWARD_OK)
         return code;
     run->warnings = json_array();
+    if (!is_new && access(path, F_OK) != 0) {
+        recall_decline(run, declined);
+        return ONWARD_OK;
+    }
     if (!is_new && !*event_text(run->state = run_file_load(run->folder, RECIPE_STATE_FILE), "name"))
         return error_set(error, ONWARD_ERR_CORRUPT, "%.500s: expected the recipe's state", path);
     code = recipe_find(&run->use, command,
                        is_new ? getenv(RECIPE_VARIABLE) : event_text(run->state, "name"), error);
+    if (code == ONWARD_OK && !is_new && recipe_use_is_lammps(&run->use) && !is_followed(run))
+        code = take_former_recipe(&run->use, error);
     if (code != ONWARD_OK || !run->use.recipe)
         return code;
     evaluate(run);
+    if (is_new && recipe_run_check(&run->use, run->warnings, &fault) != ONWARD_OK)
+        return decline(run, declined, fault.text, error);
     return is_new ? begin_task(run, error)
                   : own_output_restore(run->folder, &run->owns_output, error);
 }
@@ -186,12 +243,6 @@ static int remove_stop_file(const struct recipe_run *run, struct error *error)
     return code;
 }
 
-bool recipe_run_has_own_limit(const struct recipe_run *run)
-{
-    const json_t *tests = json_object_get(run->use.recipe, "own_limit");
-    return tests && recipe_use_holds(&run->use, tests);
-}
-
 /* ---- a start ---- */
 
 static struct restart_search plan_search(const struct recipe_run *run, int64_t closed_ns)
@@ -230,10 +281,30 @@ static int find_kept(struct recipe_run *run, struct error *error)
     return code;
 }
 
+/* The code's first rank puts the files back. */
+static int find_noted(struct recipe_run *run, struct error *error)
+{
+    int code = restart_note_find(&run->use, &run->restart, error);
+    run->begun_with_ns = run->restart.written_ns;
+    return code == ONWARD_OK ? restart_note_plan(&run->use, error) : code;
+}
+
+/* After an orderly end, only another run can hold the lock. */
+static int shed_lock(const struct recipe_run *run, struct error *error)
+{
+    char path[PATH_MAX];
+    const char *form = event_text(run->use.recipe, "locks");
+    return *form && recipe_run_is(run, "is_running") && recipe_use_path(&run->use, form, NULL, path)
+               ? kept_files_shed_lock(path, run->pulse, error)
+               : ONWARD_OK;
+}
+
 int recipe_run_prepare(struct recipe_run *run, struct recipe_start *start, struct error *error)
 {
     start->words = NULL;
-    int code = (is_overwritten(run) ? find_kept : find_whole)(run, error);
+    int code = (is_followed(run)      ? find_noted
+                : is_overwritten(run) ? find_kept
+                                      : find_whole)(run, error);
     if (code == ONWARD_OK && !*run->restart.path && recipe_run_is(run, "has_stopped"))
         return error_set(error, ONWARD_ERR_INPUT,
                          "the restart files of the last stop are gone: expected those that %.400s "
@@ -253,7 +324,9 @@ int recipe_run_prepare(struct recipe_run *run, struct recipe_start *start, struc
     if (code == ONWARD_OK) /* A stop file of an earlier run would end this one at once. */
         code = remove_stop_file(run, error);
     if (code == ONWARD_OK)
-        code = recipe_change(&run->use, *run->restart.path, run->folder, start, error);
+        code = shed_lock(run, error);
+    if (code == ONWARD_OK)
+        code = recipe_change(&run->use, &run->restart, run->folder, start, error);
     if (code != ONWARD_OK)
         return code;
     set(run, "is_running", json_true());
@@ -285,7 +358,9 @@ static int64_t find_written_ns(const struct recipe_run *run, int64_t closed_ns)
 {
     struct restart_search search = plan_search(run, closed_ns);
     struct restart_set newest = {.written_ns = 0};
-    if (is_overwritten(run))
+    if (is_followed(run))
+        restart_note_find(&run->use, &newest, NULL);
+    else if (is_overwritten(run))
         newest.written_ns = kept_files_newest_ns(&run->use, newest.path);
     else
         restart_set_find(&search, &newest, NULL); /* The next start reports an error. */
@@ -300,7 +375,7 @@ enum recipe_end recipe_run_end(struct recipe_run *run, int status, double stop_s
     struct end_facts facts = {.status = status,
                               .is_stop_status = is_stop_status(run, status),
                               .was_asked = stop_s > 0,
-                              .has_own_limit = recipe_run_has_own_limit(run),
+                              .has_own_limit = recipe_use_says(&run->use, "own_limit"),
                               .has_written = written_ns != 0,
                               .sign = read_sign(run)};
     enum recipe_end end = recipe_stop_judge(&facts);

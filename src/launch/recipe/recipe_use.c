@@ -1,6 +1,7 @@
 /* recipe_use.c - see recipe_use.h. */
 #include "launch/recipe/recipe_use.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -146,13 +147,17 @@ static void read_input(struct recipe_use *use)
 
 /* ---- tests ---- */
 
-static char *join_line(const struct recipe_use *use)
+/* With has_lines, each option begins a line. */
+static char *join_line(const struct recipe_use *use, bool has_lines)
 {
     char *text = NULL;
     size_t size;
     FILE *stream = open_memstream(&text, &size);
-    for (uint32_t i = use->program; stream && i < use->word_count; i++)
-        fprintf(stream, "%s%s", i > use->program ? " " : "", use->words[i]);
+    for (uint32_t i = use->program; stream && i < use->word_count; i++) {
+        const char *word = use->words[i];
+        bool is_option = *word == '-' && !isdigit((unsigned char)word[1]);
+        fprintf(stream, "%s%s", i == use->program ? "" : has_lines && is_option ? "\n" : " ", word);
+    }
     if (stream)
         fclose(stream);
     return text;
@@ -185,7 +190,8 @@ static const char *find_subject(const struct recipe_use *use, const json_t *item
 {
     const char *in = event_text(item, "in");
     *owned = is_of_input(item) || *in == '$' ? NULL
-             : !strcmp(in, "line")           ? join_line(use)
+             : !strcmp(in, "line")           ? join_line(use, false)
+             : !strcmp(in, "options")        ? join_line(use, true)
                                              : read_newest(use, in);
     const char *text = is_of_input(item) ? use->bare_input : *in == '$' ? getenv(in + 1) : *owned;
     return text ? text : "";
@@ -216,20 +222,28 @@ static const char *skip_past_last(const struct recipe_use *use, const json_t *ex
     return text + end;
 }
 
-/* Returns the first line that is not blank and has no match, or NULL. */
-static const char *find_other_line(const struct recipe_use *use, const json_t *expression,
+static bool fits_line(const regex_t *compiled, const char *text, size_t length)
+{
+    return regexec(compiled, text, 0, &(regmatch_t){0, (regoff_t)length}, REG_STARTEND) == 0;
+}
+
+/* Returns the first line that fits the test's `of` but not its `only`, or NULL. */
+static const char *find_other_line(const struct recipe_use *use, const json_t *test,
                                    const char *text)
 {
-    regex_t compiled;
-    if (!recipe_use_compile(use, expression, &compiled))
+    regex_t only, of;
+    if (!recipe_use_compile(use, json_object_get(test, "only"), &only))
         return NULL;
+    bool chooses = recipe_use_compile(use, json_object_get(test, "of"), &of);
     for (size_t length; *text; text += length + (text[length] == '\n')) {
         length = strcspn(text, "\n");
-        regmatch_t line = {0, (regoff_t)length};
-        if (strspn(text, " \t") < length && regexec(&compiled, text, 1, &line, REG_STARTEND) != 0)
+        if (strspn(text, " \t") < length && (!chooses || fits_line(&of, text, length)) &&
+            !fits_line(&only, text, length))
             break;
     }
-    regfree(&compiled);
+    regfree(&only);
+    if (chooses)
+        regfree(&of);
     return *text ? text : NULL;
 }
 
@@ -239,13 +253,18 @@ static bool passes(const struct recipe_use *use, const json_t *test, long *offse
     struct pattern_match match;
     char *owned;
     const char *whole = find_subject(use, test, &owned);
-    const char *text = skip_past_last(use, json_object_get(test, "after"), whole);
+    const char *rest = skip_past_last(use, json_object_get(test, "after"), whole);
+    char *part = find(use, json_object_get(test, "before"), rest, &match)
+                     ? strndup(rest, (size_t)match.groups[0].rm_so)
+                     : NULL;
+    const char *text = part ? part : rest;
     const char *fault = find(use, json_object_get(test, "lacks"), text, &match)
                             ? text + match.groups[0].rm_so
-                            : find_other_line(use, json_object_get(test, "only"), text);
+                            : find_other_line(use, test, text);
     const json_t *needed = json_object_get(test, "has");
     bool is_passed = !fault && (!needed || find(use, needed, text, &match));
-    *offset = fault ? fault + strspn(fault, " \t\n") - whole : -1;
+    *offset = fault ? fault + strspn(fault, " \t\n") - text + (rest - whole) : -1;
+    free(part);
     free(owned);
     return is_passed;
 }
@@ -264,24 +283,45 @@ bool recipe_use_holds(const struct recipe_use *use, const json_t *tests)
     return true;
 }
 
+bool recipe_use_says(const struct recipe_use *use, const char *key)
+{
+    const json_t *tests = json_object_get(use->recipe, key);
+    return tests && recipe_use_holds(use, tests);
+}
+
+bool recipe_use_is_lammps(const struct recipe_use *use)
+{
+    return !strcmp(event_text(use->recipe, "language"), "lammps");
+}
+
+const char *recipe_use_name_input(const struct recipe_use *use)
+{
+    const char *input = recipe_use_value(use, "input");
+    return input && strcmp(input, RECIPE_STANDARD_INPUT) ? input : "standard input";
+}
+
 static void name_fault(const struct recipe_use *use, const json_t *check, long offset,
                        struct words *words)
 {
-    const char *input = recipe_use_value(use, "input");
-    if (!is_of_input(check) || !use->input)
+    char *owned = NULL;
+    bool is_input = is_of_input(check) && use->input;
+    if (!is_input && (offset < 0 || strcmp(event_text(check, "in"), "options") != 0))
         return;
-    words_add(words, "%.200s", strcmp(input, RECIPE_STANDARD_INPUT) ? input : "standard input");
-    long number = 1, begin = 0;
-    for (long at = 0; at < offset; at++)
-        if (use->input[at] == '\n') {
-            number++;
-            begin = at + 1;
-        }
-    const char *line = use->input + begin + strspn(use->input + begin, " \t");
+    const char *text = is_input ? use->input : find_subject(use, check, &owned), *line = text;
+    size_t number = 0;
+    for (const char *end; (end = strchr(line, '\n')) && end - text < offset; line = end + 1)
+        number++;
+    line += strspn(line, " \t");
     int length = (int)strcspn(line, "\r\n");
+    if (offset < 0)
+        words_add(words, "%.200s: ", recipe_use_name_input(use));
+    else if (is_input && use->origins)
+        words_add(words, "%s: ", json_string_value(json_array_get(use->origins, number)));
+    else if (is_input)
+        words_add(words, "%.200s:%zu: ", recipe_use_name_input(use), number + 1);
     if (offset >= 0)
-        words_add(words, ":%ld: `%.*s'", number, length < 80 ? length : 80, line);
-    words_add(words, ": ");
+        words_add(words, "`%.*s': ", length < 80 ? length : 80, line);
+    free(owned);
 }
 
 int recipe_use_check(const struct recipe_use *use, json_t *warnings, struct error *error)
@@ -290,9 +330,9 @@ int recipe_use_check(const struct recipe_use *use, json_t *warnings, struct erro
     const json_t *checks = json_object_get(use->recipe, "checks");
     const char *input = recipe_use_value(use, "input");
     long offset;
-    if (json_object_get(json_object_get(use->recipe, "values"), "input") && !use->input)
+    if (input && !use->input)
         return error_set(error, ONWARD_ERR_INPUT, "%.300s: expected an input that can be read",
-                         input && strcmp(input, RECIPE_STANDARD_INPUT) ? input : "the line");
+                         recipe_use_name_input(use));
     for (size_t i = 0; i < json_array_size(checks); i++) {
         const json_t *check = json_array_get(checks, i);
         if (!recipe_use_applies(use, check) || passes(use, check, &offset))

@@ -22,6 +22,7 @@ struct recipe_use {
     const char *stored_input;     /* see host/setup/stored_input.h; NULL: none */
     json_t *values;
     char *input, *bare_input; /* the text, and the same with blanks for comments; NULL: unread */
+    json_t *origins; /* FILE:LINE for each line of that text; NULL: it is the user's file */
 };
 
 void recipe_use_clear(struct recipe_use *use);
@@ -35,7 +36,11 @@ const char *recipe_use_value(const struct recipe_use *use, const char *name);
 bool recipe_use_holds(const struct recipe_use *use, const json_t *tests);
 /* Returns whether the item's key `if` holds. */
 bool recipe_use_applies(const struct recipe_use *use, const json_t *item);
-/* Refuses an input that cannot be continued. Adds the texts of warnings to `warnings`. */
+/* Returns whether the recipe has these tests, and all hold. */
+bool recipe_use_says(const struct recipe_use *use, const char *key);
+bool recipe_use_is_lammps(const struct recipe_use *use);
+const char *recipe_use_name_input(const struct recipe_use *use);
+/* Fails for an input that cannot be continued. Adds the texts of warnings to `warnings`. */
 int recipe_use_check(const struct recipe_use *use, json_t *warnings, struct error *error);
 
 /* Fills a form, as pattern_fill does. The caller frees the text. NULL: a value is missing. */

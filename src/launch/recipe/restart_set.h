@@ -11,6 +11,8 @@ struct restart_set {
     char path[PATH_MAX]; /* of its first file; "": there is no restart */
     char step[64];       /* or "" */
     int64_t written_ns;
+    long long number; /* of its note (restart_note.h), or 0 */
+    char label[64];   /* of that note */
 };
 
 struct restart_search {

@@ -154,7 +154,8 @@ static void take_end_time(struct task *task, double job_end_s)
                                   .end_time_s = job_end_s - task->settings->job.lead_s};
     double left_s = job_end_s - clock_since_1970_s();
     char text[32];
-    if (request.end_time_s == task->end_time_s && task->end_time_s == task->settings->end_time_s)
+    if (task->result->cannot_go_on ||
+        (request.end_time_s == task->end_time_s && task->end_time_s == task->settings->end_time_s))
         return;
     bool is_news = request.end_time_s != task->end_time_s && !supervisor->stop.is_asked;
     if (is_news && left_s > endless_s)

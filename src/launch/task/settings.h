@@ -73,6 +73,7 @@ struct supervise_result {
     bool has_resigned;   /* The task has moved because this launcher's job gives its hosts back. */
     bool has_progressed; /* A step was completed under this launcher. */
     bool has_restart_file;  /* A plain program has written a restart file under this launcher. */
+    bool cannot_go_on;      /* Another allocation would only begin the line anew. */
     bool has_moved;         /* The task goes on under another launcher. */
     bool was_asked_to_stop; /* An operator requested the stop. */
     double seconds;         /* since the first start */

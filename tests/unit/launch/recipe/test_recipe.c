@@ -8,6 +8,7 @@
 
 #include "base/texts.h"
 #include "base/words.h"
+#include "launch/recipe/lammps_variables.h"
 #include "launch/recipe/output_cut.h"
 #include "launch/recipe/recipe_file.h"
 #include "launch/recipe/recipe_find.h"
@@ -136,7 +137,7 @@ START_TEST(a_recipe_from_windows_is_the_same)
 }
 END_TEST
 
-/* A line, the file `in` or the case's controlDict, and the recipe's name or a part of the refusal.
+/* A line, the file `in` or the case's controlDict, and the recipe's name or a part of the warning.
  */
 static const char *const lines[][3] = {
     {"gmx_mpi mdrun -deffnm md", "", "gromacs"},
@@ -148,6 +149,16 @@ static const char *const lines[][3] = {
     {"python3 a.py gmx mdrun", "", ""},
     {"gmx mdrun : -n 2 other", "", ""},
     {"gmx mdrun -nsteps 5", "", "counts -nsteps anew"},
+    {"gmx mdrun -nsteps -1 -npme -1 -v", "", "gromacs"},
+    {"gmx mdrun -v -ei sam.edi", "", "`-ei sam.edi': expected"},
+    {"gmx mdrun -cpt -1", "", "`-cpt -1': expected"},
+    {"gmx mdrun -plumed", "d: DISTANCE ATOMS=1,2\nMETAD ...\n ARG=d # a\n... METAD\n", "gromacs"},
+    {"gmx mdrun -plumed plumed", "d: DISTANCE ATOMS=1,2\nABMD ARG=d\n", "plumed.dat:2: `ABMD"},
+    {"pw.x -in in -plumed", "&control\n/\n", "`-plumed': expected"},
+    {"pw.x -in in", "&control\ncalculation='vc-md'\n/\n", "in:2: `calculation"},
+    {"cp2k.psmp -i in", "RUN_TYPE MD\n&MOTION\n&MD\nSTEPS 5\n&END\n&END MOTION\n&DFT\n", "cp2k"},
+    {"cp2k.psmp -i in", "RUN_TYPE MD\n&MOTION\nSTEPS 5\n&FREE_ENERGY\n&END MOTION\n",
+     "in:4: `&FREE_ENERGY'"},
     {"pw.x -in in", "&control\n! disk_io='none'\n/\n", "espresso"},
     {"pw.x -in in", "&CONTROL\r\n  DISK_IO = \"none\"\r\n/\r\n", "in:2: `DISK_IO = \"none\"'"},
     {"pw.x -in missing", "", "missing: expected an input"},
@@ -161,28 +172,99 @@ static const char *const lines[][3] = {
      "`startFrom latestTime;'"},
     {"lmp -in in", MELT "pair_coeff * * &\n 1 1\nrun 10 # steps\n", "lammps"},
     {"lmp -in in", "minimize 0 0 9 9\nreset_timestep 0\n" MELT "run ${n}\n", "lammps"},
-    {"lmp -in in", "minimize 0 0 9 9\n" MELT "run 10\n", "`reset_timestep 0'"},
-    {"lmp -in in", MELT "run 10\nrun 10\n", "expected one `run'"},
-    {"lmp -in in", MELT "write_data first\nrun 10\n", "in:5: `write_data first'"},
-    {"lmp -in in", MELT "run 10\nvelocity all set 0 0 0\n", "expected one `run'"},
-    {"lmp -in in", MELT "jump SELF a\nrun 10\n", "in:5: `jump SELF a'"},
-    {"lmp -in in", MELT "fix 2 all deform 1 x erate 1\nrun 10\n", "in:5: `fix 2 all deform"},
-    {"lmp -in in", MELT "variable t equal lx\nvariable l equal ${t}\nrun 10\n", "in:5: "},
+    {"lmp -in in", "minimize 0 0 9 9\n" MELT "run 10\nwrite_data first\nrun 10\n", "lammps"},
+    {"lmp -in in", MELT "fix 2 all box/relax iso 0\nminimize 0 0 9 9\nunfix 2\nrun 10\n", "lammps"},
+    {"lmp -in in", MELT "variable t equal 1e-3*c_a[1]+count(all)\nvariable l equal ${t}\nrun 10\n",
+     "lammps"},
+    {"lmp -in in", MELT "minimize 0 0 9 9\n", "in:5: `minimize 0 0 9 9': expected a `run'"},
+    {"lmp -in in", MELT "label a\nrun 10\njump SELF a\n", "expected fewer turns"},
+    {"lmp -in in", MELT "include in\n", "fewer nested files"},
+    {"lmp -in in", MELT "include missing\n", "in:5: `include missing'"},
+    {"lmp -in in", MELT "run 10\nif \"$(temp) > 1\" then \"run 10\"\n", "in:6: `if "},
+    {"lmp -in in", MELT "variable r equal random(0,1,2)\nrun 10\n", "in:5: `variable r"},
+    {"lmp -in in", MELT "variable r equal 2*cpu\nrun 10\n", "in:5: `variable r"},
+    {"lmp -in in", MELT "variable r file values\nrun 10\n", "in:5: `variable r"},
+    {"lmp -in in -v s gcmc", MELT "fix 2 all $s 1\nrun 10\n", "in:5: `fix 2 all gcmc"},
+    {"lmp -in in", MELT "fix 2 all ave/time 1 1 2 c_a ave running\nrun 10\n", "in:5: `fix 2"},
+    {"lmp -in in", MELT "fix 2 all deform 1 x erate 1\nrun 10\nrun 10\n",
+     "in:5: `fix 2 all deform"},
+    {"lmp -in in", MELT "run 10 every 2 NULL\n", "in:5: `run 10 every"},
+    {"lmp -in in", MELT "temper 1 2\nrun 10\n", "in:5: `temper 1 2'"},
+    {"lmp -in in -p 2x1", MELT "run 10\n", "`-p 2x1': expected one"},
     {"lmp -in in", MELT "dump e all atom 5 a.gz\nrun 10\n", "in:5: `dump e"},
     {"lmp -in in", MELT "dump e all dcd 5 a.dcd\nrun 10\n", "in:5: `dump e"},
 };
 
-START_TEST(a_line_gets_its_recipe_or_a_refusal)
+START_TEST(a_line_gets_its_recipe_or_a_warning)
 {
     put("in", lines[_i][1]);
     put("system/controlDict", lines[_i][1]);
-    if (open_line(lines[_i][0]) != ONWARD_OK && *lines[_i][2] && strchr(lines[_i][2], ' '))
-        HAS(error.text, lines[_i][2]);
+    put("plumed.dat", lines[_i][1]);
+    ck_assert_msg(!mkdir("run", 0700) && !open_line(lines[_i][0]), "%s", error.text);
+    const char *warning = json_string_value(json_array_get(run.warnings, 0));
+    if (run.is_declined && !run.use.recipe && strchr(lines[_i][2], ' '))
+        HAS(warning, lines[_i][2]);
     else
-        ck_assert_str_eq(error.code       ? error.text
+        ck_assert_str_eq(run.is_declined  ? warning
                          : run.use.recipe ? run.use.name
                                           : "",
                          lines[_i][2]);
+}
+END_TEST
+
+static const char *const formulas[][2] = {{"$(1+2*3^2-4/8)", "18.5"},
+                                          {"$(-2^2) $(2^3^2)", "4 64"},
+                                          {"$(7%4 == 3 && !0)", "1"},
+                                          {"${n}0 $n '$n'", "60 6 '$n'"},
+                                          {"$(floor(v_n/4))", "1"},
+                                          {"$(v_n * temp)", "$(v_n*temp)"},
+                                          {"$(1/0) ${m} $(1", "$(1/0) ${m} $(1"}};
+
+START_TEST(only_a_constant_formula_has_a_known_value)
+{
+    json_t *variables = json_pack("{s:[s, s], s:[s, s]}", "n", "equal", "2*3", "m", "equal", "v_m");
+    char *text = lammps_variables_substitute(variables, formulas[_i][0], &(bool){true});
+    ck_assert_str_eq(text, formulas[_i][1]);
+    free(text);
+    json_decref(variables);
+}
+END_TEST
+
+START_TEST(a_later_run_repeats_only_the_settings_that_hold)
+{
+    char note[100];
+    put("part", "fix 2 all ave/time 1 $i 3$i c_a\nvariable l equal $(lx)\nrun 100\nunfix 2\n");
+    put("in", "pair_style sw\n" MELT "variable e equal 2*elapsed\nvariable i loop 2\nlabel a\n"
+              "if \"$i > 1\" then \"undump d\"\ninclude part\nnext i\njump SELF a\n");
+    ck_assert(!open_line("lmp -in in"));
+    next_line();
+    const char *second = strstr(text_of("run/recipe/changed.in"), "halt 32 ");
+    ck_assert(second && (second = strstr(second, "mark.")));
+    int size =
+        snprintf(note, sizeof note, "1%cr%c%llx.0.128", 0, 0, strtoull(second + 5, NULL, 16));
+    ck_assert(!file_replace_unsynced("run/recipe/note", note, (size_t)size + 1, NULL, NULL));
+    ck_assert_int_eq(recipe_run_end(&run, 0, 1, 60), END_STOPPED);
+    next_line();
+    const char *text = text_of("run/recipe/changed.in");
+    ck_assert_ptr_eq(strstr(text, "read_restart \"r\"\n"), text);
+    HAS(text, "halt 129 v_onward_arrival < 0\npair_style sw\nfix 1 all nve\nvariable e equal "
+              "2*elaplong\n");
+    HAS(text, "next i\nfix 2 all ave/time 1 2 32 c_a\ninclude \"run/recipe/line.");
+    ck_assert(!strstr(text, "create_") && !strstr(text, "1 1 31") && !strstr(text, "$(lx)"));
+}
+END_TEST
+
+START_TEST(a_dead_nodes_lock_stays_with_the_old_file)
+{
+    struct flock lock = {.l_type = F_WRLCK};
+    ck_assert(!open_line("gmx mdrun -deffnm md"));
+    next_line();
+    put("md.log", "steps");
+    put("md.cpt", "md_pullx.xvg");
+    ck_assert(!fcntl(open("md.log", O_RDWR), F_OFD_SETLK, &lock));
+    HAS(next_line(), "-cpi md.cpt -px md_pullx.xvg -pf md_pullf.xvg");
+    ck_assert(!fcntl(open("md.log", O_RDWR), F_OFD_SETLK, &lock));
+    ck_assert_str_eq(text_of("md.log"), "steps");
 }
 END_TEST
 
@@ -341,7 +423,10 @@ int main(void)
     tcase_add_checked_fixture(cases, begin, end);
     tcase_add_loop_test(cases, a_wrong_recipe_gets_its_line_and_key, 0, COUNT(wrong));
     tcase_add_test(cases, a_recipe_from_windows_is_the_same);
-    tcase_add_loop_test(cases, a_line_gets_its_recipe_or_a_refusal, 0, COUNT(lines));
+    tcase_add_loop_test(cases, a_line_gets_its_recipe_or_a_warning, 0, COUNT(lines));
+    tcase_add_loop_test(cases, only_a_constant_formula_has_a_known_value, 0, COUNT(formulas));
+    tcase_add_test(cases, a_later_run_repeats_only_the_settings_that_hold);
+    tcase_add_test(cases, a_dead_nodes_lock_stays_with_the_old_file);
     tcase_add_test(cases, only_the_tasks_own_checkpoint_replaces_the_users);
     tcase_add_test(cases, a_torn_restart_gives_way_to_the_one_before);
     tcase_add_test(cases, a_time_is_whole_only_on_all_ranks);
