@@ -17,11 +17,15 @@ checks:
     only: '^(run \S+( upto| (start|stop|post) \S+| pre yes)*$|shell mkdir |timer( (off|loop|normal|full|sync|nosync))+$|group \S+ (region|type|id|molecule|variable|include|subtract|union|intersect|empty|clear|delete)\b|delete_bonds .* remove)'
     or_refuse: a restart cannot repeat this form of the command
   - of: '^pair_style '
-    only: "^pair_style (hybrid\\S* )?(\
+    only: &pairs "^pair_(style|coeff \\S+ \\S+) (hybrid|\
       none|zero|soft|table|lj\\w*|coul|tip4p|buck\\w*|born|morse|yukawa|gauss|mie|nm|beck|zbl|harmonic|cosine|colloid|hbond|dpd|gayberne|resquared|\
       eam|meam|adp|eim|sw|tersoff|vashishta|airebo|rebo|rebomos|lcbop|edip|bop|atm|nb3b|comb3?|reaxff|reax|snap|mliap|pace|deepmd|gran|granular|body|line|tri|peri\
       )(/| |$)"
-    lacks: '^pair_style .* (srp|tracker|python|kim|mliappy|unified|dsmc|lepton)\b'
+    lacks: '^pair_style .* (mliappy|unified)\b'
+    or_refuse: expected a pair style whose state a restart is known to keep
+  - if: {has: '^pair_style hybrid'}
+    of: '^pair_coeff \S+ \S+ [a-z]'
+    only: *pairs
     or_refuse: expected a pair style whose state a restart is known to keep
   - of: '^(bond|angle|dihedral|improper)_style '
     only: "^\\S+( (hybrid|none|zero|nocoeff|harmonic|fene|morse|class2|gromos|nonlinear|charmm\\w*|cosine|opls|multi|nharmonic|fourier|helix|\

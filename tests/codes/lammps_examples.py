@@ -143,9 +143,11 @@ def judge(example: Path, case: Path, plain: dict, seconds: int) -> str:
     if has_same_steps and all(value <= ROUNDING for value in differences.values()):
         return "as undisturbed"
     control = run_control(example, case, seconds)
-    # Rounding changes the length of a later minimization. The control has one more row, for its restart.
-    if not has_same_steps and (not thermo or "minimize" not in example.read_text() or
-                               any(len(control[name]) != len(thermo[name]) + 1 for name in differences)):
+    for name, rows in control.items():  # The control's second run begins with a row of its own.
+        extra = next((at for at, row in enumerate(thermo[name][:len(rows)]) if row[0] != rows[at][0]), -1)
+        del rows[extra]
+    # Rounding changes the length of a later minimization.
+    if not has_same_steps and (not thermo or list_steps(thermo) != list_steps(control)):
         return "WRONG: thermo has other steps"
     if control and all(differ(thermo, control, name) <= ROUNDING for name in differences):
         return "as the control"

@@ -190,6 +190,14 @@ static const char *const lines[][3] = {
      "in:5: `fix 2 all deform"},
     {"lmp -in in", MELT "run 10 every 2 NULL\n", "in:5: `run 10 every"},
     {"lmp -in in", MELT "temper 1 2\nrun 10\n", "in:5: `temper 1 2'"},
+    {"lmp -in in", MELT "pair_style hybrid sw zbl 1 2\npair_coeff 1 1 zbl 7 7\nrun 10\n", "lammps"},
+    {"lmp -in in", MELT "pair_style hybrid sw srp 1\npair_coeff 1 1 srp 7\nrun 10\n",
+     "in:6: `pair_coeff"},
+    {"lmp -in real/lammps/melt.in", "", "lammps"},
+    {"cp2k.psmp -i real/cp2k/md.inp -o md.out", "", "cp2k"},
+    {"pw.x -nk 2 -in real/espresso/md.in", "", "espresso"},
+    {"icoFoam -parallel -case real/openfoam", "", "openfoam"},
+    {"gmx_mpi mdrun -deffnm md -reprod -dlb no -ntomp 1 -cpt 0.02", "", "gromacs"},
     {"lmp -in in -p 2x1", MELT "run 10\n", "`-p 2x1': expected one"},
     {"lmp -in in", MELT "dump e all atom 5 a.gz\nrun 10\n", "in:5: `dump e"},
     {"lmp -in in", MELT "dump e all dcd 5 a.dcd\nrun 10\n", "in:5: `dump e"},
@@ -199,6 +207,7 @@ START_TEST(a_line_gets_its_recipe_or_a_warning)
 {
     put("in", lines[_i][1]);
     put("system/controlDict", lines[_i][1]);
+    ck_assert(!symlink(SHIPPED_RECIPES "/../../tests/slurm/recipe_inputs", "real"));
     put("plumed.dat", lines[_i][1]);
     ck_assert_msg(!mkdir("run", 0700) && !open_line(lines[_i][0]), "%s", error.text);
     const char *warning = json_string_value(json_array_get(run.warnings, 0));
