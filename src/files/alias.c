@@ -16,11 +16,16 @@
 #include "files/scratch.h"
 #include "files/table.h"
 
-enum { LEAST_DIGITS = 4 };
+enum { LEAST_DIGITS = 4, LEAST_RANDOM_BYTES = 6 };
+
+struct made {
+    char *path;
+    int64_t waypoint;
+};
 
 static struct {
     struct entries view;
-    char **made; /* by this process in the repeated setup, in their order */
+    struct made *made; /* by this process in the repeated setup, in their order */
     size_t made_count;
     struct table aliases; /* the keys have no aliases among their directories */
     struct table taken;   /* the aliases' values */
@@ -28,9 +33,10 @@ static struct {
     atomic_bool is_any;
 } names;
 
-void alias_shape(const char *path, char *shape)
+void alias_shape(const char *path, int64_t waypoint, char *shape)
 {
-    size_t length = 0, digits = 0, host_length = strlen(files.host);
+    size_t first = waypoint > 0 ? (size_t)sprintf(shape, "%" PRId64 "/", waypoint) : 0;
+    size_t length = first, digits = 0, host_length = strlen(files.host);
     for (const char *at = path_name(path); *at && length < NAME_MAX;) {
         bool is_host = host_length > 0 && !strncmp(at, files.host, host_length) &&
                        !isalnum((unsigned char)at[host_length]) &&
@@ -40,7 +46,7 @@ void alias_shape(const char *path, char *shape)
         shape[length++] = skipped > 0 ? '#' : *at;
         at += skipped > 0 ? skipped : 1;
     }
-    shape[digits >= LEAST_DIGITS ? length : 0] = '\0';
+    shape[digits >= LEAST_DIGITS ? length : first] = '\0';
 }
 
 void alias_begin(struct entries *view)
@@ -111,24 +117,38 @@ static void publish(const char *alias, const char *path)
     free(bytes.data);
 }
 
+static bool is_alike(const struct entry *entry, const char *path, const char *shape)
+{
+    const char *slash = strchr(shape, '/');
+    if (!strcmp(entry->other, shape) && (!slash || slash[1]))
+        return true;
+    return slash && !strncmp(entry->other, shape, (size_t)(slash - shape) + 1) &&
+           strlen(path_name(path)) >= LEAST_RANDOM_BYTES && strlen(entry->path) == strlen(path);
+}
+
+static bool find_made(int64_t waypoint, const char *made, char *place)
+{
+    return scratch_place_in(scratch_layer_of(waypoint, made), made, place) && path_exists(place);
+}
+
 /* Returns the first setup's earliest path that `path` can stand for, or NULL. Any rank may have won
  * the race for a directory. `made` is the path as this start has spelled it. */
-static const char *match(const char *made, const char *path, bool is_directory)
+static const char *match(int64_t waypoint, const char *made, const char *path, bool is_directory)
 {
-    char shape[NAME_MAX + 1], again[PATH_MAX];
+    char shape[NAME_MAX + 1], again[PATH_MAX], place[PATH_MAX];
     const char *found = NULL;
     size_t parent_length = (size_t)(path_name(path) - path);
-    alias_shape(path, shape);
+    alias_shape(path, waypoint, shape);
     for (size_t i = 0; *shape && i < names.view.count; i++) {
         const struct entry *entry = &names.view.at[i];
         struct stat status;
-        if (entry->head.kind != ENTRY_CREATE || strcmp(entry->other, shape) != 0 ||
+        if (entry->head.kind != ENTRY_CREATE || !is_alike(entry, path, shape) ||
             strncmp(entry->path, path, parent_length) != 0 ||
             strchr(entry->path + parent_length, '/') || table_find(&names.taken, entry->path) ||
             lstat(entry->path, &status) != 0 || S_ISDIR(status.st_mode) != is_directory ||
-            !path_format(again, "%s%.*s%s", files.scratch, (int)(path_name(made) - made), made,
+            !path_format(again, "%.*s%s", (int)(path_name(made) - made), made,
                          path_name(entry->path)) ||
-            path_exists(again))
+            find_made(waypoint, again, place))
             continue;
         if (entry->head.rank == files.rank)
             return entry->path;
@@ -163,12 +183,14 @@ static void tell_rank(const char *made)
 static bool remember(const char *made)
 {
     char *copy = strdup(made);
-    char **grown = copy ? grow_by_one(names.made, names.made_count, sizeof *grown) : NULL;
+    struct made *grown = copy ? grow_by_one(names.made, names.made_count, sizeof *grown) : NULL;
     if (!grown) {
         free(copy);
         return false;
     }
-    (names.made = grown)[names.made_count++] = copy;
+    names.made = grown;
+    grown[names.made_count].path = copy;
+    grown[names.made_count++].waypoint = scratch_waypoint();
     return true;
 }
 
@@ -184,41 +206,41 @@ void alias_created(const char *made, bool is_directory)
         return;
     read_aliases();
     alias_apply_all(path);
-    const char *first = is_unknown(path) ? match(made, path, true) : NULL;
+    const char *first = is_unknown(path) ? match(scratch_waypoint(), made, path, true) : NULL;
     if (first) {
         add(path, first);
         publish(path, first);
     }
 }
 
-static void settle(const char *made, bool is_copied);
+static void settle(int64_t waypoint, const char *made, bool is_copied);
 
 /* A directory that was renamed into its place has files that nobody has created under that name. */
-static void settle_inside(const char *made, const char *place)
+static void settle_inside(int64_t waypoint, const char *made, const char *place)
 {
     char inner[PATH_MAX];
     DIR *directory = opendir(place);
     for (struct dirent *entry; directory && (entry = readdir(directory));)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
             path_format(inner, "%s/%s", made, entry->d_name))
-            settle(inner, true);
+            settle(waypoint, inner, true);
     if (directory)
         closedir(directory);
 }
 
 /* A setup may fill a host's own disk, which is empty on a new host. */
-static void settle(const char *made, bool is_copied)
+static void settle(int64_t waypoint, const char *made, bool is_copied)
 {
     char path[PATH_MAX], place[PATH_MAX];
     struct stat status;
-    if (!path_join(place, files.scratch, made) || lstat(place, &status) != 0 ||
+    if (!find_made(waypoint, made, place) || lstat(place, &status) != 0 ||
         !path_join(path, made, ""))
         return;
     alias_apply_all(path);
     if (!is_unknown(path))
         return;
     is_copied |= files.is_script && (entry_host(path) || files_is_scripts_temporary(path));
-    const char *first = S_ISDIR(status.st_mode) ? NULL : match(made, path, false);
+    const char *first = S_ISDIR(status.st_mode) ? NULL : match(waypoint, made, path, false);
     if (first)
         add(path, first);
     else if (!S_ISDIR(status.st_mode) && !is_copied)
@@ -230,7 +252,7 @@ static void settle(const char *made, bool is_copied)
                    : !path_copy(place, path))))
         journal_retract();
     if (is_copied && S_ISDIR(status.st_mode))
-        settle_inside(made, place);
+        settle_inside(waypoint, made, place);
 }
 
 static void settle_for_programs(void)
@@ -239,7 +261,7 @@ static void settle_for_programs(void)
     size_t room = 0;
     FILE *file = name_list_of_programs(list) ? fopen(list, "re") : NULL;
     while (file && getdelim(&made, &room, '\0', file) > 0)
-        settle(made, true);
+        settle(0, made, true);
     if (file)
         fclose(file);
     free(made);
@@ -265,8 +287,8 @@ void alias_arrive(void)
     bool is_rank = files.is_script && !family_is_child();
     read_aliases();
     for (size_t i = 0; i < names.made_count; i++) {
-        settle(names.made[i], false);
-        free(names.made[i]);
+        settle(names.made[i].waypoint, names.made[i].path, false);
+        free(names.made[i].path);
     }
     if (is_rank)
         settle_for_programs();

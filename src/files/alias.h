@@ -1,15 +1,17 @@
 /* alias.h - names that contain a time, a host or a process ID. The caller holds the lock.
  *
  * A repeated setup makes up a new such name. Once the start has arrived, the new name is an *alias*
- * of the name that the first setup created in the same directory with the same *shape*. */
+ * of the name that the first setup created in the same directory with the same *shape*.
+ * The same holds behind a waypoint. No seed repeats there, so a name of the same length will do. */
 #ifndef FILES_ALIAS_H
 #define FILES_ALIAS_H
 
 #include "files/journal.h"
 
 /* The shape is the name with one "#" for each number, and for this host's name. A name with fewer
- * than four digits is hardly made up anew, and has the shape "". `shape` has NAME_MAX + 1 bytes. */
-void alias_shape(const char *path, char *shape);
+ * than four digits is hardly made up anew, and has the shape "". Behind a waypoint the shape
+ * begins with that waypoint's number and a slash. `shape` has NAME_MAX + 1 bytes. */
+void alias_shape(const char *path, int64_t waypoint, char *shape);
 
 /* Takes the view of rollback.h, and keeps it. */
 void alias_begin(struct entries *view);

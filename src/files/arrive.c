@@ -15,6 +15,7 @@
 #include "files/family.h"
 #include "files/follow.h"
 #include "files/mappings.h"
+#include "files/scratch.h"
 #include "files/undo.h"
 #include "files/written.h"
 
@@ -130,7 +131,7 @@ static bool describe(int fd, struct opened *opened, char *path)
 {
     struct stat status;
     const char *followed = follow_path(fd);
-    bool is_scratch = path_of_descriptor(fd, path) && path_rebase(path, files.scratch, "");
+    bool is_scratch = path_of_descriptor(fd, path) && scratch_to_path(path);
     *opened = (struct opened){.fd = fd, .flags = fcntl(fd, F_GETFL), .is_changed = is_scratch};
     if ((!is_scratch && !(followed && path_join(path, followed, ""))) || fstat(fd, &status) != 0 ||
         !S_ISREG(status.st_mode) || status.st_nlink == 0 || (opened->flags & O_ACCMODE) == O_RDONLY)
@@ -173,7 +174,7 @@ static int move_descriptors(void)
 
 static void move_mapping(struct mapping *mapping)
 {
-    if (!path_rebase(mapping->path, files.scratch, ""))
+    if (!scratch_to_path(mapping->path))
         return;
     alias_apply_all(mapping->path);
     if (!mapping_move(mapping, mapping->path, true))
@@ -184,7 +185,7 @@ static void move_mapping(struct mapping *mapping)
 static int move_directory(void)
 {
     char path[PATH_MAX];
-    if (!getcwd(path, sizeof path) || !path_rebase(path, files.scratch, ""))
+    if (!getcwd(path, sizeof path) || !scratch_to_path(path))
         return ONWARD_OK;
     alias_apply_all(path);
     if ((path_exists(path) || (path_make_parents(path) && mkdir(path, 0777) == 0) ||
@@ -223,4 +224,6 @@ void arrive_catch_up(void)
     if (phase == FILES_DETACHED)
         detach_now();
     files.phase = phase;
+    if (!scratch_catch_up())
+        files_warn(files.own, "out of memory, so a command may see later files");
 }

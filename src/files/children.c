@@ -23,7 +23,7 @@ static void adopt_output(int fd)
         status.st_ino == files.inherited[0] || status.st_ino == files.inherited[1] ||
         !path_of_descriptor(fd, path))
         return;
-    path_rebase(path, files.scratch, "");
+    scratch_to_path(path);
     if (files_follow(path))
         follow_opened(fd, path, true, false);
 }

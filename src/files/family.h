@@ -27,6 +27,8 @@ struct slot {
 struct progress {
     atomic_int phase;
     _Atomic int64_t step;      /* of the newest note */
+    _Atomic int64_t waypoint;  /* that the rank has passed or repeated last, or 0 */
+    atomic_bool shows_past;    /* The rank sees the files as they were at that waypoint. */
     struct files_process rank; /* as it was when it began */
     int fd;                    /* of this memory, in a script's rank */
     _Atomic int64_t mark_ns;   /* when a program has ended that left an empty file, or 0 */

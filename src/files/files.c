@@ -23,6 +23,7 @@
 #include "files/written.h"
 
 static struct bytes newest_record;
+static struct bytes kept_waypoints; /* for the next record */
 
 static int restore(const void *bytes, size_t size)
 {
@@ -165,6 +166,55 @@ int onward_files_end_setup(void)
     return code;
 }
 
+int onward_files_pass_waypoint(struct onward_files_waypoint *waypoint)
+{
+    int code = enter("onward_files_pass_waypoint");
+    if (code == ONWARD_OK && files.phase == FILES_FOLLOWING) {
+        *waypoint = (struct onward_files_waypoint){waypoint->number, files.start, files.step,
+                                                   journal_next_time_ns()};
+        files.progress->waypoint = waypoint->number;
+        follow_pass_waypoint();
+    }
+    files_unlock();
+    return code;
+}
+
+int onward_files_keep_waypoint(const struct onward_files_waypoint *waypoint)
+{
+    int code = enter("onward_files_keep_waypoint");
+    if (code == ONWARD_OK) {
+        struct entry_head head = entry_head(ENTRY_WAYPOINT, waypoint->number);
+        head.start = waypoint->start;
+        head.time_ns = waypoint->time_ns;
+        entry_encode(&kept_waypoints, head, files.run, "");
+        if (files.rank == 0)
+            kept_add_waypoint(waypoint->step, waypoint->time_ns);
+    }
+    files_unlock();
+    return code;
+}
+
+int onward_files_repeat_waypoint(int64_t number)
+{
+    int code = enter("onward_files_repeat_waypoint");
+    if (code == ONWARD_OK && files.phase == FILES_REPEATING) {
+        if ((files.progress->shows_past = number > 0))
+            files.progress->waypoint = number;
+        if (!scratch_catch_up())
+            code = error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's files");
+    }
+    files_unlock();
+    return code;
+}
+
+int onward_files_follows(const char *path)
+{
+    files_lock();
+    int follows = files_follow(path);
+    files_unlock();
+    return follows;
+}
+
 int onward_files_arrive(void)
 {
     fflush(NULL);
@@ -204,6 +254,11 @@ static int note(int64_t step)
     entries_begin(&newest_record);
     follow_note(&newest_record);
     children_note(&newest_record);
+    if (kept_waypoints.size > 0)
+        bytes_append(&newest_record, kept_waypoints.data, kept_waypoints.size);
+    newest_record.has_failed |= kept_waypoints.has_failed;
+    kept_waypoints.size = 0;
+    kept_waypoints.has_failed = false;
     if (files.job.is_on) {
         struct entry_head head = entry_head(ENTRY_HOST, 0);
         head.host = table_hash(files.host);

@@ -50,6 +50,23 @@ ONWARD_FILES_API int onward_files_has_prepared(void);
  * writes still have no effect. Further calls do nothing. Errors: ORDER. */
 ONWARD_FILES_API int onward_files_end_setup(void);
 
+/* A *waypoint* is a place behind the setup from which a restoring script runs its code again, such
+ * as the beginning of a later training. Its number is positive, and the same in all ranks. */
+struct onward_files_waypoint {
+    int64_t number, start, step, time_ns;
+};
+
+/* Fills in the fields behind `number`. Errors: ORDER. */
+ONWARD_FILES_API int onward_files_pass_waypoint(struct onward_files_waypoint *waypoint);
+/* A restore of the next note will need this waypoint. Errors: ORDER. */
+ONWARD_FILES_API int onward_files_keep_waypoint(const struct onward_files_waypoint *waypoint);
+/* A restoring start sees the files as they were at that waypoint. After a call with 0, the files of
+ * the copy show below its own writes again. Errors: ORDER, MEMORY. */
+ONWARD_FILES_API int onward_files_repeat_waypoint(int64_t number);
+
+/* Returns 1 if a file at this canonical path would be followed, or else 0. */
+ONWARD_FILES_API int onward_files_follows(const char *path);
+
 /* A restoring start has reached its place, and the caller has flushed its buffers. What the
  * repeated setup wrote is dropped. Its descriptors now refer to the real files, at the positions
  * of the copy. Does nothing in a first start. Errors: ORDER, IO, MEMORY. */

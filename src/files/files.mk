@@ -46,6 +46,8 @@ libfiles_la_SOURCES = \
 	src/files/mirror_links.h \
 	src/files/mirror_restore.c \
 	src/files/mirror_restore.h \
+	src/files/past.c \
+	src/files/past.h \
 	src/files/path.c \
 	src/files/path.h \
 	src/files/prepared.c \

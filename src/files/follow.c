@@ -258,8 +258,9 @@ static void preserve(struct row *row, int fd, struct range range)
 static bool add_create(const char *path, bool has_ranges)
 {
     char shape[NAME_MAX + 1] = "";
-    if (files.phase == FILES_FIRST_SETUP)
-        alias_shape(path, shape);
+    int64_t waypoint = files.progress ? files.progress->waypoint : 0;
+    if (files.phase == FILES_FIRST_SETUP || waypoint > 0)
+        alias_shape(path, waypoint, shape);
     return journal_add(ENTRY_CREATE, path, shape, has_ranges);
 }
 
@@ -610,6 +611,24 @@ void follow_end_setup(void)
         else if (((const struct file *)row->value)->is_changed)
             journal_add(ENTRY_OUTPUT, row->path, "", 0);
     }
+}
+
+void follow_pass_waypoint(void)
+{
+    struct stat status;
+    for (struct row *row = table_next(&active, NULL), *next; row; row = next) {
+        next = table_next(&active, row);
+        if (is_open(row))
+            continue;
+        /* The mirror would have learned of the file's last bytes from the next record. */
+        if (files.job.is_on && ((const struct file *)row->value)->is_changed)
+            mirror_add(row->path, 0);
+        follow_removed(row->path);
+    }
+    for (int fd = 0; fd < descriptor_end; fd++)
+        if (row_of(fd, &status) && (fcntl(fd, F_GETFL) & O_ACCMODE) == O_WRONLY)
+            journal_add_amendable(ENTRY_SIZE, descriptors[fd].row->path, "", status.st_size,
+                                  &(struct journal_place){0});
 }
 
 static bool may_have_ranges(const struct row *row)

@@ -68,6 +68,9 @@ bool follow_is_vouched(const char *path);
 void follow_claim_unseen(void);
 /* A script's first setup ends. Any later change of a file gets an entry. */
 void follow_end_setup(void);
+/* The next change of each closed file gets an entry, and the journal gets the sizes of open logs.
+ */
+void follow_pass_waypoint(void);
 
 /* Adds the active files to a record. */
 void follow_note(struct bytes *record);

@@ -143,7 +143,7 @@ int entries_parse(struct entries *entries, const void *bytes, size_t size, const
         if (!is_string(path, head.path_bytes, left) ||
             !is_string(path + head.path_bytes, head.other_bytes, left - head.path_bytes))
             break;
-        if ((head.kind == ENTRY_HOME) != (at == 0) || head.kind > ENTRY_KEPT || *path != '/')
+        if ((head.kind == ENTRY_HOME) != (at == 0) || head.kind > ENTRY_PAST || *path != '/')
             return error_set(&files.error, ONWARD_ERR_CORRUPT,
                              "%.500s: byte %zu: expected an entry about a file", source, at);
         if (at == 0)
@@ -291,12 +291,17 @@ bool entry_is_reachable(const struct entry *entry)
     return entry->head.host == 0 || entry->head.host == table_hash(files.host);
 }
 
-static bool add(struct journal *one, struct entry_head head, const char *path, const char *other)
+/* The order of one process's entries holds even if the clock is set back. */
+int64_t journal_next_time_ns(void)
 {
     int64_t now_ns = read_clock_ns(CLOCK_REALTIME);
+    return newest.time_ns = now_ns > newest.time_ns ? now_ns : newest.time_ns + 1;
+}
+
+static bool add(struct journal *one, struct entry_head head, const char *path, const char *other)
+{
     *newest.created = '\0';
-    /* The order of one process's entries holds even if the clock is set back. */
-    head.time_ns = newest.time_ns = now_ns > newest.time_ns ? now_ns : newest.time_ns + 1;
+    head.time_ns = journal_next_time_ns();
     head.host = entry_host(head.kind == ENTRY_MOVE && path_below(path, files.run) ? other : path);
     mirror_add_entry(head.kind, path, other, files.phase == FILES_FIRST_SETUP);
     first_inputs_exclude(head.kind, path, other);

@@ -14,7 +14,7 @@
 enum entry_kind {
     ENTRY_HOME = 1, /* path: the run directory. start, step: of a note. number: task_begin_s */
     /* In journals: */
-    ENTRY_CREATE, /* path does not exist yet. other: the shape of its name in a first setup.
+    ENTRY_CREATE, /* path does not exist yet. other: the shape of its name (alias.h).
                    * number: 1 if a script creates it to append */
     ENTRY_LENGTH, /* path has `number` bytes, and may grow */
     ENTRY_PATCH,  /* the blob `other` has the bytes of path from offset `number` on */
@@ -36,7 +36,12 @@ enum entry_kind {
     ENTRY_INPUT,  /* in journals; see made_inputs.h */
     ENTRY_HOST,   /* in records: `host` is the rank's */
     ENTRY_LEADER, /* in views: rank `number` puts back the own disk of `rank` */
-    ENTRY_KEPT    /* see mirror_index.h */
+    ENTRY_KEPT,   /* see mirror_index.h */
+    /* For a script's waypoints; see past.h: */
+    ENTRY_WAYPOINT, /* in records: when the rank has passed the waypoint `number` */
+    ENTRY_SIZE,     /* in journals: path is open at a waypoint, and has `number` bytes */
+    ENTRY_CHANGED,  /* in views: the task has changed path since its setup */
+    ENTRY_PAST      /* in views: `other` says what path was at the waypoint `number` */
 };
 
 struct entry_head {
@@ -87,6 +92,8 @@ void entries_free(struct entries *entries);
 /* Makes the file RUN/files/START/NAME appear whole. Returns an enum onward_error. */
 int entries_publish(const char *name, const void *bytes, size_t size);
 
+/* Returns a time behind this process's entries so far, and before its later ones. */
+int64_t journal_next_time_ns(void);
 /* Appends to this process's journal. A failure is a warning that names `path`. */
 bool journal_add(enum entry_kind kind, const char *path, const char *other, int64_t number);
 /* The same in a second journal, for which no file server is awaited. journal_amend overwrites the

@@ -32,7 +32,14 @@ struct checkpoint {
     long long step, time_s;
 };
 
+struct waypoint {
+    int64_t step, passed_ns;
+    int64_t last_step; /* of the newest note that needs it, or INT64_MAX for the next note */
+};
+
 static struct {
+    struct waypoint *waypoints;
+    size_t waypoint_count;
     int64_t steps[RECENT_NOTES];
     size_t note_count, next_pruning;
     int64_t due_ns;
@@ -71,6 +78,9 @@ bool kept_copy(int fd, int64_t offset, int64_t length, const char *blob)
     bool is_done = length <= KEPT_MOST_COPIED || files.step == STEP_ROLLBACK
                        ? copy_range(fd, offset, out, 0, length)
                        : ioctl(out, FICLONERANGE, &range) == 0;
+    struct stat status;
+    if (fstat(fd, &status) == 0) /* The time tells whether a waypoint has seen these bytes. */
+        (void)futimens(out, (struct timespec[]){status.st_atim, status.st_mtim});
     if (close(out) == 0 && is_done)
         return true;
     int reason = errno;
@@ -107,6 +117,46 @@ static bool is_needed(const struct blob *blob, const struct checkpoint *list, si
         return true;
     for (size_t i = 0; i < count; i++)
         if (list[i].step <= blob->step && blob->since_s <= list[i].time_s + CLOCK_SLACK_S)
+            return true;
+    return false;
+}
+
+void kept_add_waypoint(int64_t step, int64_t passed_ns)
+{
+    size_t i = 0;
+    while (i < kept.waypoint_count && kept.waypoints[i].passed_ns != passed_ns)
+        i++;
+    struct waypoint *list =
+        i < kept.waypoint_count ? kept.waypoints : grow_by_one(kept.waypoints, i, sizeof *list);
+    if (!list)
+        return; /* A restore then shows some files as they are at its copy. */
+    (kept.waypoints = list)[i] = (struct waypoint){step, passed_ns, INT64_MAX};
+    kept.waypoint_count += i == kept.waypoint_count;
+}
+
+static void forget_waypoints(const struct checkpoint *list, size_t count)
+{
+    size_t left = 0;
+    for (size_t i = 0; i < kept.waypoint_count; i++) {
+        struct waypoint one = kept.waypoints[i];
+        bool is_used = one.last_step >= kept.steps[kept.note_count % RECENT_NOTES];
+        for (size_t j = 0; j < count; j++)
+            is_used |= one.step <= list[j].step && list[j].step <= one.last_step;
+        if (is_used)
+            kept.waypoints[left++] = one;
+    }
+    kept.waypoint_count = left;
+}
+
+static bool was_at_waypoint(int directory, const struct blob *blob)
+{
+    struct stat status;
+    if (kept.waypoint_count == 0 ||
+        fstatat(directory, blob->name, &status, AT_SYMLINK_NOFOLLOW) != 0)
+        return false;
+    for (size_t i = 0; i < kept.waypoint_count; i++)
+        if (kept.waypoints[i].step <= blob->step &&
+            status.st_mtime <= kept.waypoints[i].passed_ns / 1000000000 + CLOCK_SLACK_S)
             return true;
     return false;
 }
@@ -156,7 +206,7 @@ static size_t prune(DIR *directory, const struct checkpoint *list, size_t list_c
             snprintf(blob.name, sizeof blob.name, "%s", entry->d_name) >= (int)sizeof blob.name)
             continue;
         blob.inode = entry->d_ino;
-        if (!is_needed(&blob, list, list_count))
+        if (!is_needed(&blob, list, list_count) && !was_at_waypoint(dirfd(directory), &blob))
             remove_blob(dirfd(directory), &blob);
         if (fstatat(dirfd(directory), blob.name, &status, AT_SYMLINK_NOFOLLOW) != 0)
             continue;
@@ -176,6 +226,9 @@ void kept_prune(void)
     struct checkpoint *list = NULL;
     size_t list_count = 0, left = 0;
     kept.steps[kept.note_count++ % RECENT_NOTES] = files.step;
+    for (size_t i = 0; i < kept.waypoint_count; i++)
+        if (kept.waypoints[i].last_step > files.step)
+            kept.waypoints[i].last_step = files.step;
     int64_t begin_ns = read_clock_ns(CLOCK_MONOTONIC);
     /* Any rank may have removed a whole checkpoint since the last note, so a limit allows no pause.
      */
@@ -183,8 +236,10 @@ void kept_prune(void)
         job_files_limit_bytes() < 0)
         return;
     DIR *directory = path_join(path, files.run, "/files/kept") ? opendir(path) : NULL;
-    if (directory && list_checkpoints(&list, &list_count))
-        left = prune(directory, list, list_count);
+    if ((directory || kept.waypoint_count > 0) && list_checkpoints(&list, &list_count)) {
+        forget_waypoints(list, list_count);
+        left = directory ? prune(directory, list, list_count) : 0;
+    }
     if (directory)
         closedir(directory);
     free(list);

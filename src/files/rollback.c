@@ -15,6 +15,7 @@
 #include "files/made_inputs.h"
 #include "files/mirror.h"
 #include "files/mirror_restore.h"
+#include "files/past.h"
 #include "files/prepared.h"
 #include "files/undo.h"
 
@@ -274,7 +275,7 @@ static int publish_view(const struct rollback *rollback, const char *name)
     struct table seen = {0};
     struct prepared prepared = {0};
     struct bytes view = {0};
-    size_t end = history->count, count = 0;
+    size_t end = history->count, count = 0, own_count = 0;
     size_t *live = malloc((history->count + 1) * sizeof *live);
     while (end > 0 && !is_before(moment_of(&history->at[end - 1]), rollback->note))
         end--;
@@ -286,9 +287,12 @@ static int publish_view(const struct rollback *rollback, const char *name)
     bool has_memory = live != NULL;
     for (size_t i = count; files.is_script && has_memory && i > 0; i--)
         has_memory = prepared_add(&prepared, &history->at[live[i - 1]]);
-    while (has_memory && count > 0)
-        if (is_own(rollback, &history->at[live[--count]]))
-            has_memory = add_to_view(&history->at[live[count]], &prepared, &seen, &view);
+    for (size_t i = 0; i < count; i++)
+        if (is_own(rollback, &history->at[live[i]]))
+            live[own_count++] = live[i];
+    for (size_t i = own_count; has_memory && i > 0; i--)
+        has_memory = add_to_view(&history->at[live[i - 1]], &prepared, &seen, &view);
+    has_memory = has_memory && past_list(history, live, own_count, &rollback->records, &view);
     if (!(files.options & ONWARD_FILES_HIDE_PREPARED))
         prepared_list(&prepared, &view);
     prepared_free(&prepared);

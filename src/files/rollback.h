@@ -3,7 +3,8 @@
  * Each rank publishes its record. Rank 0 undoes all entries after the note, from the newest on, and
  * cuts the files to the records' lengths. Rank 0 then publishes the *view*, for which the others
  * wait. The view has an ENTRY_CREATE for each path that the task has created, an ENTRY_MOVE for
- * each original whose bytes now lie elsewhere, and a script's ENTRY_PREPARED.
+ * each original whose bytes now lie elsewhere, a script's ENTRY_PREPARED, and the entries of
+ * past.h.
  *
  * In a batch job, the files on a node's own disk move with their ranks (mirror.h). The lowest rank
  * of each host, its *leader*, then does this work for that disk, and publishes a view of it.

@@ -10,13 +10,25 @@
 #include <unistd.h>
 
 #include "files/alias.h"
+#include "files/family.h"
 #include "files/kept.h"
+#include "files/past.h"
 
 enum { MOST_LINKS = 40 };
 
 static struct table created;   /* by the task, before the copy */
 static struct table prepared;  /* see prepared.h */
 static struct table originals; /* that the task has moved or overwritten, with their new places */
+static struct table changed;   /* by the task, since its setup */
+
+static const char layer_prefix[] = "/.waypoint-";
+
+static struct {
+    struct entries view;
+    int64_t waypoint;
+    bool is_shown;
+    struct table absent, originals; /* at the waypoint, if that is shown */
+} past;
 
 static bool fail(int reason)
 {
@@ -26,15 +38,54 @@ static bool fail(int reason)
 
 bool scratch_begin(const struct entries *view)
 {
+    past.view = *view;
     for (size_t i = 0; i < view->count; i++) {
         const struct entry *entry = &view->at[i];
         if ((entry->head.kind == ENTRY_CREATE && !table_add(&created, entry->path)) ||
             (entry->head.kind == ENTRY_PREPARED && !table_add(&prepared, entry->path)) ||
+            (entry->head.kind == ENTRY_CHANGED && !table_add(&changed, entry->path)) ||
             (entry->head.kind == ENTRY_MOVE &&
              !table_add_text(&originals, entry->path, entry->other)))
             return false;
     }
     return true;
+}
+
+int64_t scratch_waypoint(void)
+{
+    return files.phase == FILES_REPEATING ? past.waypoint : 0;
+}
+
+bool scratch_place_in(int64_t layer, const char *path, char *place)
+{
+    return layer > 0
+               ? path_format(place, "%s%s%" PRId64 "%s", files.scratch, layer_prefix, layer, path)
+               : path_join(place, files.scratch, path);
+}
+
+int64_t scratch_layer_of(int64_t waypoint, const char *path)
+{
+    return waypoint > 0 && table_find_above(&changed, path) ? waypoint : 0;
+}
+
+static bool find_place(const char *path, char *place)
+{
+    return scratch_place_in(scratch_layer_of(scratch_waypoint(), path), path, place);
+}
+
+const char *scratch_path_of(const char *place)
+{
+    const char *rest = path_below(place, files.scratch);
+    return rest && !strncmp(rest, layer_prefix, sizeof layer_prefix - 1) ? strchrnul(rest + 1, '/')
+                                                                         : rest;
+}
+
+bool scratch_to_path(char *place)
+{
+    const char *path = scratch_path_of(place);
+    if (path)
+        memmove(place, path, strlen(path) + 1);
+    return path != NULL;
 }
 
 bool scratch_has_prepared(void)
@@ -49,7 +100,8 @@ bool scratch_is_known(const char *path)
 
 static bool name_mark(char *mark, const char *path)
 {
-    return path_format(mark, "%s.removed/%016" PRIx64, files.scratch, table_hash(path));
+    return path_format(mark, "%s.removed/%" PRId64 ".%016" PRIx64, files.scratch,
+                       scratch_waypoint(), table_hash(path));
 }
 
 static bool is_removed(const char *path)
@@ -72,6 +124,50 @@ static bool mark_removed(const char *path)
            (mkdir(mark, 0777) == 0 || errno == EEXIST);
 }
 
+static bool show_past(const struct entry *entry)
+{
+    char place[PATH_MAX];
+    if (!strcmp(entry->other, PAST_ABSENT))
+        return table_add(&past.absent, entry->path);
+    if (strcmp(entry->other, PAST_DIRECTORY) != 0)
+        return table_add_text(&past.originals, entry->path, entry->other);
+    /* A quicker rank may have made the directory, or have removed it again. */
+    if (!path_exists(entry->path) && !is_removed(entry->path) && find_place(entry->path, place) &&
+        path_make_parents(place))
+        (void)mkdir(place, 0777);
+    return true;
+}
+
+bool scratch_catch_up(void)
+{
+    int64_t waypoint = files.progress->waypoint;
+    bool is_shown = files.progress->shows_past;
+    if (files.phase != FILES_REPEATING || (waypoint == past.waypoint && is_shown == past.is_shown))
+        return true;
+    past.waypoint = waypoint;
+    past.is_shown = is_shown;
+    table_clear(&past.absent);
+    /* The rows stay, since an open listing may point to one. */
+    for (struct row *row = NULL; (row = table_next(&past.originals, row));)
+        if (row->value)
+            *(char *)row->value = '\0';
+    for (size_t i = 0; is_shown && i < past.view.count; i++) {
+        const struct entry *entry = &past.view.at[i];
+        if (entry->head.kind == ENTRY_PAST && entry->head.number == waypoint && !show_past(entry))
+            return false;
+    }
+    return true;
+}
+
+/* Returns the table that counts in this phase. */
+static const struct table *choose(const struct table *in_setup, const struct table *at_waypoint)
+{
+    static const struct table empty;
+    return files.phase == FILES_REPEATED_SETUP ? in_setup
+           : files.phase == FILES_REPEATING    ? at_waypoint
+                                               : &empty;
+}
+
 static bool is_prepared(const char *path)
 {
     return files.phase == FILES_REPEATED_SETUP && table_find_above(&prepared, path);
@@ -79,8 +175,7 @@ static bool is_prepared(const char *path)
 
 bool scratch_shows_real(const char *path)
 {
-    return (files.phase != FILES_REPEATED_SETUP || !table_find_above(&created, path) ||
-            is_prepared(path)) &&
+    return (!table_find_above(choose(&created, &past.absent), path) || is_prepared(path)) &&
            !is_removed(path);
 }
 
@@ -98,11 +193,10 @@ void scratch_prepare_again(const char *path)
 /* Returns what lies under the scratch tree at this path, or NULL. */
 static const char *find_real(const char *path, struct stat *status)
 {
-    const struct row *row =
-        files.phase == FILES_REPEATED_SETUP ? table_find(&originals, path) : NULL;
+    const struct row *row = table_find(choose(&originals, &past.originals), path);
     if (!scratch_shows_real(path))
         return NULL;
-    if (row && lstat(row->value, status) == 0 && S_ISREG(status->st_mode))
+    if (row && row->value && lstat(row->value, status) == 0 && S_ISREG(status->st_mode))
         return row->value;
     if (lstat(path, status) == 0)
         return path;
@@ -118,7 +212,7 @@ bool scratch_has_real(const char *path)
 
 const char *scratch_next_original(const char *directory, const struct row **cursor)
 {
-    while (files.phase == FILES_REPEATED_SETUP && (*cursor = table_next(&originals, *cursor))) {
+    while ((*cursor = table_next(choose(&originals, &past.originals), *cursor))) {
         const char *path = (*cursor)->path, *rest = path_below(path, directory);
         if (rest && *rest && !strchr(rest + 1, '/') && !path_exists(path) && scratch_has_real(path))
             return rest + 1;
@@ -130,7 +224,7 @@ bool scratch_locate(const char *path, char *place)
 {
     struct stat upper, lower;
     const char *real = find_real(path, &lower);
-    if (!path_join(place, files.scratch, path))
+    if (!find_place(path, place))
         real = path;
     else if (lstat(place, &upper) == 0 && real &&
              !(S_ISDIR(upper.st_mode) && S_ISDIR(lower.st_mode)))
@@ -147,7 +241,7 @@ static bool read_visible_link(const char *path, char *target)
         return path_read_link(path, target);
     /* Most names are no links, in either tree. */
     if (!path_read_link(path, target) &&
-        !(path_join(place, files.scratch, path) && path_read_link(place, target)))
+        !(find_place(path, place) && path_read_link(place, target)))
         return false;
     if (!files_follow(path))
         return true;
@@ -163,7 +257,7 @@ static bool make_absolute(int directory, const char *given, char *path)
         return false;
     if (!path_format(path, "%s%s%s", base, *base ? "/" : "", given))
         return false;
-    path_rebase(path, files.scratch, "");
+    scratch_to_path(path);
     return true;
 }
 
@@ -207,8 +301,8 @@ static bool prepare(const char *path, char *place)
         return false;
     path_go_up(parent);
     scratch_locate(*parent ? parent : "/", place);
-    return (access(place, W_OK) == 0 || is_prepared(path)) &&
-           path_join(place, files.scratch, path) && path_make_parents(place);
+    return (access(place, W_OK) == 0 || is_prepared(path)) && find_place(path, place) &&
+           path_make_parents(place);
 }
 
 bool scratch_create(const char *path, bool is_directory, char *place)
@@ -237,7 +331,7 @@ bool scratch_change(const char *path, int flags, char *place)
                                                        : prepare(path, place);
     if (lstat(real, &status) != 0 || (!S_ISREG(status.st_mode) && !S_ISLNK(status.st_mode)))
         return path_join(place, real, "");
-    if (!path_join(place, files.scratch, path) || !path_make_parents(place))
+    if (!find_place(path, place) || !path_make_parents(place))
         return false;
     /* Nobody reads a large log back, so its length is enough. */
     if ((flags & O_TRUNC) || ((flags & O_APPEND) && status.st_size > KEPT_MOST_COPIED))
@@ -267,10 +361,10 @@ bool scratch_remove(const char *path, bool is_directory)
         return fail(is_directory ? ENOTDIR : EISDIR);
     if (real && is_directory && !is_empty(path, real))
         return fail(ENOTEMPTY);
-    if (!path_join(place, files.scratch, path) ||
+    if (!find_place(path, place) ||
         ((is_directory ? rmdir(place) : unlink(place)) != 0 && !(real && errno == ENOENT)))
         return false;
-    return !real || mark_removed(path);
+    return !(real || scratch_waypoint() > 0) || mark_removed(path);
 }
 
 /* A real directory leaves its files behind: a setup renames one to get it out of the way. */
@@ -287,6 +381,7 @@ bool scratch_rename(const char *from, const char *to)
         return false;
     if (replaces && S_ISDIR(replaced.st_mode) && !is_empty(to, to))
         return fail(ENOTEMPTY);
-    return prepare(to, target) && rename(source, target) == 0 && (!is_real || mark_removed(from)) &&
+    return prepare(to, target) && rename(source, target) == 0 &&
+           (!(is_real || scratch_waypoint() > 0) || mark_removed(from)) &&
            (!replaces || mark_removed(to));
 }

@@ -3,15 +3,31 @@
  * All ranks write to one tree, RUN/files/START/scratch, which mirrors the root directory and covers
  * the real files. A real path that the start has removed has a mark in
  * RUN/files/START/scratch.removed. Paths are canonical. Functions that return false have set errno.
- */
+ *
+ * Behind a waypoint, the start's earlier writes are out of date wherever the task has changed a
+ * path since its setup. Such paths then lie in the waypoint's own *layer*,
+ * scratch/.waypoint-NUMBER. */
 #ifndef FILES_SCRATCH_H
 #define FILES_SCRATCH_H
 
 #include "files/journal.h"
 #include "files/table.h"
 
-/* Takes the view of rollback.h. Returns false if out of memory. */
+/* Takes the view of rollback.h, whose entries stay until the arrival. Both calls return false if
+ * out of memory. The second one follows the rank to its waypoint. */
 bool scratch_begin(const struct entries *view);
+bool scratch_catch_up(void);
+
+/* Returns the waypoint that this process repeats, or 0. */
+int64_t scratch_waypoint(void);
+/* Gives the path's place in a waypoint's layer, or for 0 in the tree itself. */
+bool scratch_place_in(int64_t layer, const char *path, char *place);
+/* Returns the layer that has the path behind that waypoint. */
+int64_t scratch_layer_of(int64_t waypoint, const char *path);
+/* These find the path of a place, and need no lock. They fail outside of the scratch tree. */
+const char *scratch_path_of(const char *place);
+bool scratch_to_path(char *place);
+
 /* Returns whether the task had created or moved this path by the time of the copy. */
 bool scratch_is_known(const char *path);
 /* Returns whether the setup can see files that the first one has prepared. */

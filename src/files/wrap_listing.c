@@ -13,9 +13,13 @@
 #include "files/call.h"
 #include "files/scratch.h"
 
+enum { LAYERS = 2 }; /* the scratch tree itself, and the layer of a waypoint */
+
 struct listing {
     struct listing *next;
-    DIR *real, *scratch; /* the program has the first; the second may be NULL */
+    DIR *real;            /* which the program has */
+    DIR *scratch[LAYERS]; /* Each may be NULL. */
+    bool is_of_scratch;   /* No real directory shows, so `real` only gives the dots. */
     const struct row *original;
     bool has_originals;
     struct dirent entry; /* of an original */
@@ -31,11 +35,15 @@ static DIR *begin_listing(DIR *real)
         return real;
     call_lock();
     struct listing *listing = NULL;
-    if (path_of_descriptor(dirfd(real), path) && files_follow(path) &&
-        (listing = calloc(1, sizeof *listing))) {
+    bool is_named = path_of_descriptor(dirfd(real), path);
+    bool is_of_scratch = is_named && scratch_waypoint() > 0 && scratch_to_path(path);
+    if (is_named && files_follow(path) && (listing = calloc(1, sizeof *listing))) {
         listing->has_originals = true;
         listing->real = real;
-        listing->scratch = path_join(place, files.scratch, path) ? opendir(place) : NULL;
+        listing->is_of_scratch = is_of_scratch;
+        for (int i = 0; i < (scratch_waypoint() > 0 ? LAYERS : 1); i++)
+            if (scratch_place_in(i * scratch_waypoint(), path, place))
+                listing->scratch[i] = opendir(place);
         path_join(listing->path, strcmp(path, "/") != 0 ? path : "", "");
         listing->next = listings;
         listings = listing;
@@ -64,12 +72,16 @@ WRAPPER(DIR *, fdopendir, int fd)
     return begin_listing(NEXT(fdopendir)(fd));
 }
 
-static bool is_listed(const struct listing *listing, const char *name, bool is_real)
+static bool is_listed(const struct listing *listing, const char *name, const DIR *source)
 {
+    bool is_real = source == listing->real;
     char path[PATH_MAX];
     if (!strcmp(name, ".") || !strcmp(name, "..") ||
         !path_format(path, "%s/%s", listing->path, name))
         return is_real;
+    if (is_real ? listing->is_of_scratch
+                : source != listing->scratch[scratch_layer_of(scratch_waypoint(), path) > 0])
+        return false;
     bool shows_real = !files_follow(path) || scratch_lists_real(listing->path, path);
     return is_real ? shows_real : !shows_real || !scratch_has_real(path);
 }
@@ -78,11 +90,12 @@ static struct dirent *read_listing(struct listing *listing)
 {
     struct dirent *entry;
     while ((entry = readdir(listing->real)))
-        if (is_listed(listing, entry->d_name, true))
+        if (is_listed(listing, entry->d_name, listing->real))
             return entry;
-    while (listing->scratch && (entry = readdir(listing->scratch)))
-        if (is_listed(listing, entry->d_name, false))
-            return entry;
+    for (int i = 0; i < LAYERS; i++)
+        while (listing->scratch[i] && (entry = readdir(listing->scratch[i])))
+            if (is_listed(listing, entry->d_name, listing->scratch[i]))
+                return entry;
     const char *name =
         listing->has_originals ? scratch_next_original(listing->path, &listing->original) : NULL;
     listing->has_originals = name != NULL;
@@ -111,8 +124,9 @@ WRAPPER(void, rewinddir, DIR *real)
         return;
     call_lock();
     struct listing *listing = find_listing(real);
-    if (listing && listing->scratch)
-        rewinddir(listing->scratch);
+    for (int i = 0; listing && i < LAYERS; i++)
+        if (listing->scratch[i])
+            rewinddir(listing->scratch[i]);
     if (listing) {
         listing->original = NULL;
         listing->has_originals = true;
@@ -131,8 +145,9 @@ WRAPPER(int, closedir, DIR *real)
     for (struct listing *before = listings; listing && before; before = before->next)
         if (before->next == listing)
             before->next = listing->next;
-    if (listing && listing->scratch)
-        closedir(listing->scratch);
+    for (int i = 0; listing && i < LAYERS; i++)
+        if (listing->scratch[i])
+            closedir(listing->scratch[i]);
     free(listing);
     files_unlock();
     return NEXT(closedir)(real);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "files/call.h"
+#include "files/scratch.h"
 
 /* The parameters include `path`, and the arguments have `call.path` in its place. */
 #define ON_PATH(type, name, intent, directory, flags, parameters, arguments)                       \
@@ -193,7 +194,7 @@ SAME_AS(int, truncate64, (const char *path, off_t length), wrap_truncate(path, l
 WRAPPER(char *, getcwd, char *path, size_t size)
 {
     char *result = NEXT(getcwd)(path, size);
-    const char *rest = result && call_is_watched() ? path_below(result, files.scratch) : NULL;
+    const char *rest = result && call_is_watched() ? scratch_path_of(result) : NULL;
     if (rest && *rest)
         memmove(result, rest, strlen(rest) + 1);
     return result;
