@@ -96,7 +96,7 @@ EXTRA_DIST += bench/run-directory bench/relay bench/python_frozen.py bench/relay
 EXTRA_DIST += bench/trainers.py bench/trainers_train.py
 
 # An unchanged script under onward torchrun; see doc/users/bench.md.
-EXTRA_DIST += bench/scripts.py bench/scripts_train.py bench/large.py bench/large_train.py
+EXTRA_DIST += bench/scripts.py bench/scripts_start.py bench/scripts_train.py bench/large.py bench/large_train.py
 
 # What onward adds to a job step; see doc/users/bench.md. It needs root.
 bench-job-steps: all

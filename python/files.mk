@@ -78,6 +78,7 @@ python_files = \
 	python/onward/_script/heads.py \
 	python/onward/_script/job_step.py \
 	python/onward/_script/launchers.py \
+	python/onward/_script/library_loops.py \
 	python/onward/_script/member.py \
 	python/onward/_script/model.py \
 	python/onward/_script/notes.py \

@@ -165,7 +165,7 @@ def test_loop_in_coroutine_is_refused(task):
 def test_loop_in_library_is_learned(task, tmp_path, monkeypatch):
     (tmp_path / "site-packages").mkdir()
     (tmp_path / "site-packages" / "library_with_loop.py").write_text(
-        "def repeat(work, count):\n    for _ in range(count):\n        work()\n")
+        "def repeat(work, count):\n    for _ in range(count):\n        [work][0]()\n")
     monkeypatch.syspath_prepend(tmp_path / "site-packages")
     made = task("in_library")
     assert "library_with_loop.py" in made.start().restart

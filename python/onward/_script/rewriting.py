@@ -15,23 +15,26 @@ torch.compile, other threads and other processes take the second branch, which i
 Calls of iter() and next() are counted in the same way. Generators and comprehensions are rewritten only if
 they are expected to train, or have been seen to: yields.py has what they call.
 """
+import __future__
 import ast
 import contextlib
 import copy
 import glob
 import importlib.machinery
 import importlib.util
+import inspect
 import json
 import marshal
 import os
 import re
 import sys
 import types
-from typing import Any, Callable, Collection, List, Optional, Set
+from typing import Any, Callable, Collection, Dict, List, Optional, Set
 
 from .._variables.ownership import is_own_file
+from . import library_loops
 
-# These files of libraries usually have a training loop. Another one is learned, at the price of a restart.
+# These files of libraries usually have a training loop. library_loops.py picks functions of the others.
 _TRAINERS = re.compile(r"/(\w*trainer|train|\w*loops?|\w*runner|combined_loader)\.py$")
 _NEVER = re.compile(r"-packages/(torch|deepspeed|numpy|datasets|wandb|mlflow|click|_pytest)/"
                     r"|/lib/python[\d.]+/(?!\w+-p)")
@@ -277,6 +280,43 @@ def _compile_cached(source: bytes, path: str) -> types.CodeType:
     return code
 
 
+def _compile_function(function: library_loops.Function, choice: library_loops.Choice) -> types.CodeType:
+    """Compiles one function within the bare heads of its classes, which is much quicker than its file."""
+    plain = function.codes[0]
+    lines = inspect.getblock(choice.lines[plain.co_firstlineno - 1:])
+    head = "if 1:\n" * lines[0][0].isspace()
+    tree: Any = ast.parse("\n" * (plain.co_firstlineno - 1 - bool(head)) + head + "".join(lines))
+    node = tree.body[0].body[0] if head else tree.body[0]
+    _rewrite(node, ".".join((os.path.basename(plain.co_filename), *function.classes, plain.co_name)),
+             any("numba" in line for line in choice.lines), choice.training_names, ())
+    for name in reversed(function.classes):
+        inner, node = node, _parse(f"class {name}: pass", node)
+        node.body = [inner]
+    tree.body = [node]
+    code = compile(tree, plain.co_filename, "exec", plain.co_flags & __future__.annotations.compiler_flag,
+                   dont_inherit=True)
+    for name in (*function.classes, plain.co_name):
+        code, = (each for each in code.co_consts if getattr(each, "co_name", None) == name)
+    return code if (code.co_freevars, code.co_flags) == (plain.co_freevars, plain.co_flags) else plain
+
+
+def _replace_code(code: Any, new: Dict[int, types.CodeType]) -> Any:
+    if not isinstance(code, types.CodeType) or code.co_flags & inspect.CO_OPTIMIZED:
+        return new.get(id(code), code)
+    return code.replace(co_consts=tuple(_replace_code(each, new) for each in code.co_consts))
+
+
+def _follow_functions(code: types.CodeType, module: str, read_source: Callable[[], bytes]) -> Any:
+    """A file that onward cannot read or parse stays as it is. A restart then finds its loop."""
+    new = {}
+    with contextlib.suppress(Exception):
+        choice = library_loops.choose(code, module, read_source)
+        for function in choice.functions:
+            with contextlib.suppress(SyntaxError, RecursionError, ValueError):
+                new[id(function.codes[0])] = _compile_function(function, choice)
+    return _replace_code(code, new) if new else code
+
+
 def read_learned(run: str) -> Set[str]:
     found = set()
     for name in glob.glob(os.path.join(glob.escape(run), "script", "learned.*")):
@@ -301,6 +341,7 @@ def install() -> None:
             if path in learned or _WORDS.search(source):
                 trainer_packages.add(name.partition(".")[0])
                 return _compile_cached(source, path)
-        return get_plain_code(loader, name)
+        code = get_plain_code(loader, name)
+        return _follow_functions(code, name, lambda: loader.get_data(path)) if can_learn(path) else code
 
     loader_class.get_code = get_code
