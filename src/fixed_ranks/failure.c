@@ -17,7 +17,7 @@ static const double further_ends_s = 0.2;
 
 _Noreturn void failure_exit(struct member *member, int signal_number, int exit_status)
 {
-    rank_processes_close(member->processes, false);
+    rank_processes_close(member->processes);
     if (signal_number == 0) {
         marks_tell_exit(member->ow, exit_status);
         _exit(exit_status);
@@ -34,7 +34,7 @@ _Noreturn void failure_exit(struct member *member, int signal_number, int exit_s
 /* Ends the task without a restart. */
 _Noreturn static void abort_task(struct member *member, int exit_status)
 {
-    rank_processes_close(member->processes, false);
+    rank_processes_close(member->processes);
     marks_ask_launcher(member->ow, NOTICE_ABORT, exit_status);
     _exit(exit_status);
 }

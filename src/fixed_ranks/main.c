@@ -58,6 +58,6 @@ int main(int argc, char **argv)
     if (served.rank_count > 0)
         descriptors_allow(JOB_STEP_MAX_MEMBER_RANKS * JOB_STEP_RANK_DESCRIPTORS);
     int code = take_part(&options, &processes, served);
-    rank_processes_close(&processes, false);
+    rank_processes_close(&processes);
     return onward_exit_code(code);
 }

@@ -39,6 +39,11 @@ enum { SOON_STEPS = 256, NEAR_STEPS = 2 };
 
 /* Witness steps delay a stop by no more than this. */
 static const double witness_s = 2;
+/* A stop waits for a step that can be saved until both of these have passed. */
+static const double unsaved_stop_s = 10;
+enum { UNSAVED_STOP_STEPS = 4 };
+/* A setup that takes longer may be all that the script does. */
+static const double untrained_s = 600;
 
 /* A script that is gone shows in its process's result. */
 static void answer(const struct rank *rank, struct wire_head head)
@@ -246,6 +251,14 @@ static void hear_rank(struct member *member, struct rank *rank)
         rank->awaited = AWAITS_NOTHING;
 }
 
+/* The launcher says this for a job step, and for a command that is no script of Python. */
+static void tell_if_untrained(struct member *member, const char *what, const char *text)
+{
+    if (member->ow->complete_step == 0 && member->ow->role.rank == 0 &&
+        !member->processes->is_of_step && member->ranks->is_welcomed)
+        news_tell_once(member->ow, what, text);
+}
+
 /* Waits a moment for the ranks' messages. Returns false if the task has ended, or stops at once. */
 static bool hear_ranks(struct member *member)
 {
@@ -257,8 +270,13 @@ static bool hear_ranks(struct member *member)
     watch_ranks(member);
     if (member->stepped_s == 0)
         rest(member, false);
+    if (member->is_stopped || clock_now_s() > member->begun_s + untrained_s)
+        tell_if_untrained(member, "warning",
+                          "nothing is saved so far: no training of PyTorch in the script has ended "
+                          "its first step");
     if (member->is_stopped) {
-        rank_processes_close(member->processes, true);
+        member->is_stopped = !rank_processes_terminate(member->processes);
+        rank_processes_close(member->processes);
         return false;
     }
     for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
@@ -328,6 +346,26 @@ static bool complete_step(struct member *member)
     return advance(member, OWN_STATE_WANTED);
 }
 
+/* The next start rests at the newest copy, and writes the stop's checkpoint from there. */
+static void bound_stop(struct member *member, bool can_save)
+{
+    char text[WARNING_BYTES];
+    if (can_save) {
+        member->unsaved_step = 0;
+    } else if (member->unsaved_step == 0 && worker_checkpoint_stops(member->ow)) {
+        member->unsaved_step = member->step;
+        member->unsaved_s = clock_now_s();
+    } else if (worker_checkpoint_stops(member->ow) &&
+               member->step >= member->unsaved_step + UNSAVED_STOP_STEPS &&
+               clock_now_s() > member->unsaved_s + unsaved_stop_s) {
+        snprintf(text, sizeof text,
+                 "step %lld cannot be saved, so the task stops at its newest saved step",
+                 (long long)member->step);
+        news_tell(member->ow, "restart", text);
+        failure_start_again(member);
+    }
+}
+
 /* Answers a rank that has ended the step, and asks for its snapshot if one is due. */
 static void serve_rank(struct member *member, struct rank *rank)
 {
@@ -341,6 +379,7 @@ static void serve_rank(struct member *member, struct rank *rank)
     if (!complete_step(member))
         return;
     struct script_target target;
+    member->values[MEET_CANNOT_SAVE] |= step.code == 2;
     rank->file = step.code == 1 && !member->is_apart ? take_file(member, rank, &target) : NULL;
     rank->awaited = rank->file ? AWAITS_SNAPSHOT : AWAITS_NOTHING;
     rank->holds = rank->file && worker_checkpoint_is_due(ow) && worker_checkpoint_stops(ow);
@@ -562,11 +601,16 @@ static bool follow_step(struct member *member)
     for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
         if (rank->file && rank->process->counter && !rank->holds)
             answer(rank, (struct wire_head){.kind = SCRIPT_GO, .a = ow->complete_step});
+    if (!values[MEET_RUNS])
+        tell_if_untrained(
+            member, "unsaved",
+            "no training of PyTorch was found in the script, so onward has saved nothing");
     if (!runs)
         begin_first_step(member);
     if (!values[MEET_RUNS] || (!runs && !advance(member, OWN_STATE_WANTED)))
         return false;
     compare_places(member, values);
+    bound_stop(member, !values[MEET_CANNOT_SAVE] && !member->is_apart);
     note_verified(member, values);
     if (values[MEET_GOES_ON])
         worker_checkpoint_note_gone_on(ow);
@@ -691,6 +735,7 @@ void member_work(struct onward *ow, struct rank_processes *processes, struct ret
                              .retries = retries,
                              .team = {ow->role.comm, pause_in_meeting, &member},
                              .has_room = true,
+                             .begun_s = clock_now_s(),
                              .alive_s = clock_now_s(),
                              .restored_step = ow->complete_step};
     for (uint32_t i = 0; i < own_state_shard_count(ow); i++)
@@ -706,7 +751,7 @@ void member_work(struct onward *ow, struct rank_processes *processes, struct ret
         while (follow_step(&member))
             ;
     await_step_end(&member);
-    rank_processes_close(processes, false);
+    rank_processes_close(processes);
     room_close(&member.room);
     atomic_store(&ow->marks.now.program, 0);
     if (!member.is_over)

@@ -15,6 +15,7 @@ enum {
     MEET_RUNS,
     MEET_IS_STOPPED,
     MEET_LACKS_SNAPSHOT,
+    MEET_CANNOT_SAVE, /* A script could not come back to this step. */
     MEET_PLACE,
     MEET_NEGATED_PLACE,
     MEET_FILLING_NS,
@@ -64,6 +65,9 @@ struct member {
     int64_t rest_ns;            /* when to ask for a checkpoint of the restored step again */
     double alive_s;             /* when the scripts began, or one of their loops last turned */
     double stepped_s;           /* when the first step of this start ended, or 0 */
+    double begun_s;
+    double unsaved_s;     /* since when a stop has met only steps that cannot be saved */
+    int64_t unsaved_step; /* the first of those, or 0 */
     bool is_over;
     bool is_stopped; /* before the task's first step */
     bool is_apart;   /* The ranks have been at different places after the same step. */

@@ -28,7 +28,8 @@ enum script_message {
     SCRIPT_ARRIVED = 16, /* A restoring script has loaded its state; code: 1 if no witness step
  follows. */
     SCRIPT_STEP,         /* a: the step that is complete; b: a checksum of the place; code: 1 if the
-                            script can save and waits for the answer; the loss as a double */
+                            script can save and waits for the answer, 2 if it could not come back
+                            to this step; the loss as a double */
     SCRIPT_SAVED,        /* a: the step; b: the nanoseconds that it took; code: enum script_saved;
  the bytes of the file that a GPU has pinned, as a uint64_t */
     SCRIPT_ALIVE,        /* A loop turns, although no step ends. */
@@ -39,9 +40,10 @@ enum script_message {
     SCRIPT_FAILS, /* The script is about to exit with an error, which its peers will follow; what
                      and where; code: enum script_stage; a: its exit status */
     SCRIPT_WITNESSED, /* The script computes no further witness step. */
-    SCRIPT_ENDS,      /* A rank of a job step is about to exit with status 0. */
-    SCRIPT_COUNTER    /* the file of a struct step_counter. Such a rank sends SCRIPT_STEP only from
-    the limit on, and always waits for SCRIPT_GO after a snapshot */
+    SCRIPT_ENDS,   /* A rank of a job step is about to exit with status 0. So is another script that
+                      has run to its end, although it was sent SIGTERM. */
+    SCRIPT_COUNTER /* the file of a struct step_counter. Such a rank sends SCRIPT_STEP only from
+ the limit on, and always waits for SCRIPT_GO after a snapshot */
 };
 
 enum script_saved {

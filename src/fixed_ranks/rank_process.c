@@ -2,12 +2,14 @@
 #include "fixed_ranks/rank_process.h"
 
 #include <errno.h>
+#include <glob.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "apps/gang/gang_logs.h"
@@ -264,15 +266,65 @@ bool rank_process_receive(struct rank_processes *all, struct rank_process *proce
     return result == WIRE_RECEIVED;
 }
 
-void rank_processes_close(struct rank_processes *all, bool with_grace)
+static bool blocks_termination(long pid)
 {
+    char text[256];
+    unsigned long long blocked = 0, ignored = 0;
+    snprintf(text, sizeof text, "/proc/%ld/status", pid);
+    FILE *file = fopen(text, "re");
+    while (file && fgets(text, sizeof text, file))
+        if (sscanf(text, "SigBlk: %llx", &blocked) != 1 &&
+            sscanf(text, "SigIgn: %llx", &ignored) == 1)
+            break;
+    if (file)
+        fclose(file);
+    return (blocked | ignored) >> (SIGTERM - 1) & 1;
+}
+
+/* A script may go on behind a command that SIGTERM has cut short. Loading processes block it. */
+static bool may_lose_command(pid_t script)
+{
+    char pattern[64];
+    glob_t lists;
+    snprintf(pattern, sizeof pattern, "/proc/%ld/task/*/children", (long)script);
+    bool may_lose = glob(pattern, GLOB_NOSORT, NULL, &lists) != 0;
+    for (size_t i = 0; !may_lose && i < lists.gl_pathc; i++) {
+        FILE *file = fopen(lists.gl_pathv[i], "re");
+        for (long child; file && fscanf(file, "%ld", &child) == 1;)
+            may_lose |= !blocks_termination(child);
+        if (file)
+            fclose(file);
+    }
+    globfree(&lists);
+    return may_lose;
+}
+
+bool rank_processes_terminate(struct rank_processes *all)
+{
+    static struct wire_message message;
+    struct rank_process *script = all->list;
     int64_t deadline_ns = clock_ns() + duration_ns(all->settings->grace_s + KILL_S);
-    bool waits =
-        with_grace && all->has_begun && !all->list[0].has_ended && runner_end_all(all->runner);
-    if (waits)
-        wire_close(&all->list[0].socket); /* The script then goes on without onward. */
-    while (waits && !all->list[0].has_ended && clock_ns() < deadline_ns)
+    if (!all->has_begun || script->has_ended)
+        return false;
+    bool is_undisturbed = script->socket >= 0 && !may_lose_command(script->pid),
+         has_finished = false;
+    if (!runner_end_all(all->runner))
+        return false;
+    /* A script that trains then goes on without onward. */
+    if (script->socket >= 0 && shutdown(script->socket, SHUT_WR) != 0)
+        wire_close(&script->socket);
+    script->is_heeded = true;
+    while (!script->has_ended && clock_ns() < deadline_ns) {
         rank_processes_wait(all, LOOK_NS, true);
+        while (rank_process_receive(all, script, &message))
+            has_finished |= message.head.kind == SCRIPT_ENDS;
+    }
+    return is_undisturbed && has_finished && script->has_ended && script->result.signal == 0 &&
+           script->result.exit_status == 0;
+}
+
+void rank_processes_close(struct rank_processes *all)
+{
     runner_stop(all->runner, false);
     all->runner = NULL;
     step_rank_close(&all->step);

@@ -47,7 +47,10 @@ void rank_processes_wait(struct rank_processes *all, int64_t limit_ns, bool want
 /* Returns false if no message had arrived by the last wait, or the rank is not heeded. */
 bool rank_process_receive(struct rank_processes *all, struct rank_process *process,
                           struct wire_message *message);
-/* Ends the runner's script, with grace by SIGTERM first, and shows the rest of its output. */
-void rank_processes_close(struct rank_processes *all, bool with_grace);
+/* Sends SIGTERM to the runner's script, and waits for the grace. Returns whether the script has
+ * done all its work meanwhile. */
+bool rank_processes_terminate(struct rank_processes *all);
+/* Kills the runner's script, and shows the rest of its output. */
+void rank_processes_close(struct rank_processes *all);
 
 #endif

@@ -25,6 +25,7 @@ from onward._script import entry, files, member, rewriting, snapshot
 
 SHAPES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "shapes.py")
 _addresses = (f"onward-test/{os.getpid()}/{number}" for number in itertools.count())
+sys.path.append(os.path.join(os.path.dirname(SHAPES), "site-packages"))
 builtins.__onward_on__ = bool
 rewriting.install()
 
@@ -66,6 +67,7 @@ class Task:
 
     `snapshots` has what the script has saved, by the step.
     """
+    is_save_near = True  # as the member tells the script at each step
 
     def __init__(self, folder, shape):
         module, _, self.shape = shape.rpartition(".")
@@ -139,8 +141,10 @@ class Task:
             (kind, code, step, _, _), text = HEAD.unpack_from(data), data[HEAD.size:].decode(errors="replace")
             if kind == member.STEP:
                 outcome.steps.append(step)
-                verdict = member.SAVE if code and (saves(step) or step == stop) else member.GO
-                head = HEAD.pack(verdict, 0, step, verdict == member.GO or step == stop, 0)
+                is_saved = code == member.CAN_SAVE and (saves(step) or step == stop)
+                verdict = member.SAVE if is_saved else member.GO
+                flag = verdict == member.GO and self.is_save_near or step == stop
+                head = HEAD.pack(verdict, 0, step, flag, 0)
                 socket.send_fds(connection, [head + snapshot.TARGET.pack(0, 1 << 40, 0, 0)],
                                 [memory, memory] if verdict == member.SAVE else [])  # It reads no roles.
             elif kind == member.SAVED and code:

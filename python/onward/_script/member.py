@@ -18,6 +18,7 @@ VERSION = 2
 WELCOME, GO, SAVE, WITNESS = 1, 2, 3, 4
 ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED, ENDS = range(16, 27)
 IN_NEW_STEP, IN_REPEATED_SETUP, IN_RESTORE, ON_PURPOSE = range(4)  # where a script fails
+RUNS_AHEAD, CAN_SAVE, CANNOT_SAVE = range(3)
 SAVED_NOTHING, SAVED_STATE, SAVED_TABLE, FOUND_NO_ROOM = range(4)
 _TEXT_BYTES = 960
 
@@ -147,7 +148,8 @@ class Member:
         if self._poll.poll(0):
             self.await_backlog()
         lags, self._is_writing = self._is_writing or self._unanswered is not None, False
-        self.send(STEP, step, place, can_save and not lags, b"" if loss is None else struct.pack("d", loss))
+        code = CANNOT_SAVE if not can_save else RUNS_AHEAD if lags else CAN_SAVE
+        self.send(STEP, step, place, code, b"" if loss is None else struct.pack("d", loss))
         answer = None if lags else self._await_answer(step, _ANSWER_S)
         self._unanswered = None if answer else step
         if answer and answer[0] == SAVE and not self._target:  # The script has no descriptor left.

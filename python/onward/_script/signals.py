@@ -15,11 +15,14 @@ from .._runtime.signals import WARNINGS, shielding
 _DELAY_S, _DELAY_STEPS = 10, 16
 
 
-def _drop(_number: int, _frame: Any) -> None:
+def _drop(number: int, _frame: Any) -> None:
     """A rank begins with the warnings ignored. Its children would inherit that, and outlive terminate()."""
+    Signals.has_dropped_stop |= number == signal.SIGTERM
 
 
 class Signals:
+    has_dropped_stop = False  # The script has not noticed its SIGTERM, and so has not cut its work short.
+
     def __init__(self) -> None:
         self._handlers: Dict[int, Any] = {}  # the script's own, while the signals are put off
         self._number: Optional[int] = None
