@@ -1,4 +1,4 @@
-"""Composes a training script from kinds of loop, data, state, late change and output.
+"""Composes a training script from kinds of loop, data, state, late change, output and sweep.
 
     python composer.py SEED
 
@@ -22,8 +22,8 @@ class Part(NamedTuple):
 
 PREAMBLE = """
 import collections, concurrent.futures, copy, csv, functools, glob, hashlib, heapq, itertools, json, logging
-import os, pathlib, queue, random, sqlite3, tempfile, threading, time
-import h5py, numpy, pandas, torch
+import os, pathlib, queue, random, shutil, sqlite3, tempfile, threading, time
+import h5py, numpy, pandas, sweeper, torch
 from torch.utils.data import DataLoader, DistributedSampler, TensorDataset, WeightedRandomSampler
 from shapes import Cycle, Items, Stream, endless, loading_ahead, main, network, tick
 from shapes_loops import Augmented, Lasting, produce
@@ -91,6 +91,12 @@ LOOPS = {
     "comprehension": "def one_step(x):\n    DECLARE\n    STEP\n    return loss\n"
                      "for epoch in range(4):\n    HEAD\n"
                      "    notes.append([one_step(each) for each in BATCHES])",
+    "library": "def one_step(x):\n    DECLARE\n    STEP\n"
+               "for epoch in range(4):\n    HEAD\n    sweeper.repeat(one_step, BATCHES)",
+    "library_trials": "def one_trial(number):\n    DECLARE\n    epoch = number\n    HEAD\n"
+                      "    for x in BATCHES:\n        STEP\nsweeper.repeat(one_trial, range(4))",
+    "trials_of_epochs": "for trial in range(2):\n    for epoch in range(2 * trial, 2 * trial + 2):\n"
+                        "        HEAD\n        for x in BATCHES:\n            STEP",
 }
 
 UPDATES = {
@@ -194,6 +200,36 @@ OUTPUTS = {
                        "list(map(torch.load, sorted(glob.glob('bias-*'))))"),
 }
 
+# These make a training of its own out of an epoch, or out of two.
+_NEW_OPTIMIZER = "optimizer = torch.optim.AdamW(model.parameters(), 1e-2 / (1 + epoch))"
+SWEEPS = {
+    "one_training": Part(),
+    "folds": Part(head=f"model = network()\n{_NEW_OPTIMIZER}"),
+    "long_folds": Part(head=f"if epoch == 2:\n    model = network()\n    {_NEW_OPTIMIZER}"),
+    "list_of_models": Part("models = [network() for _ in range(4)]",
+                           head=f"model = models[epoch]\n{_NEW_OPTIMIZER}", result="models"),
+}
+
+# The setups of those trainings assert that they find their files as they did the first time.
+TRIAL_FILES = {
+    "no_files": Part(),
+    "own_folder": Part(head="os.makedirs(f'folds/{epoch}')",
+                       step="pathlib.Path(f'folds/{epoch}/{step}').write_text(str(loss))",
+                       result="sorted(glob.glob('folds/*/*'))"),
+    "next_version": Part("events = None", "print(loss, file=events, flush=True)",
+                         "[(each, open(each).read()) for each in sorted(glob.glob('version_*'))]",
+                         "events = open('version_%d' % len(glob.glob('version_*')), 'x')"),
+    "ledger": Part("ledger = pathlib.Path('ledger')\nledger.write_text('0')",
+                   "ledger.write_text(str(step + 1))", "ledger.read_text()",
+                   "assert ledger.read_text() == str(step)"),
+    "cleared_folder": Part("os.mkdir('work')", "pathlib.Path(f'work/{step}').write_text(str(loss))",
+                           "sorted(os.listdir('work'))",
+                           "assert len(os.listdir('work')) == min(step, 5)\n"
+                           "shutil.rmtree('work')\nos.mkdir('work')"),
+    "study": Part("book, entry = sweeper.Book('study.db'), 0", "book.tell(entry, loss)", "book.read()",
+                  "entry = book.begin(epoch)\nassert entry == epoch + 1"),
+}
+
 
 def _fill(template, word, text):
     """Puts lines in the place of a word that stands alone in its line."""
@@ -217,6 +253,9 @@ def compose(seed):
     names += draw.sample(list(STATES), 2)
     data = DATA[names[2]]
     parts = [CHANGES[names[3]], OUTPUTS[names[4]], *(STATES[each] for each in names[5:])]
+    names += [draw.choice(["one_training", *SWEEPS]), draw.choice(list(TRIAL_FILES))]
+    parts += [SWEEPS[names[-2]], TRIAL_FILES[names[-1]]]
+    head = "\n".join(each.head for each in (*parts, data) if each.head)
     setup = "\n".join(["model, notes, step, epoch, loss = network(), [], 0, 0, 0.0",
                        "optimizer = torch.optim.AdamW(model.parameters(), 1e-2)",
                        *(each.setup for each in (data, *parts))])
@@ -225,7 +264,7 @@ def compose(seed):
     is_module = draw.random() < 0.5
     shared = [each for each in _assigned(setup) if each not in ("x", "each", "_")]
     loop = LOOPS[names[0]].replace("BATCHES", data.result)
-    for word, text in (("HEAD", data.head), ("STEP", step),
+    for word, text in (("HEAD", head), ("STEP", step),
                        ("DECLARE", f"{'global' if is_module else 'nonlocal'} {', '.join(shared)}")):
         loop = _fill(loop, word, text)
     body = f"{setup}\n{loop}\nresult = model, notes, {', '.join(f'({each.result})' for each in parts)}"

@@ -54,8 +54,9 @@ class Loop:
     first_step_turn: Optional[int] = None
     has_gradient = has_inner_steps = is_doubted = False
     turn = -1
-    steps_before = 0
-    top_s = 0.0
+    steps_before = optimizers_before = 0  # when the loop began, and when this turn did
+    unsaved_steps = most_unsaved_steps = 0  # for lack of a light copy: in this turn, and in an earlier one
+    top_s = unsaved_s = 0.0
 
     def __init__(self, place: "Place", site: str, entry: int, frame: Any) -> None:
         self.site, self.entry, self.frame, self.place = site, entry, frame, place
@@ -117,6 +118,10 @@ class Place:
     @property
     def is_skipping(self) -> bool:
         return self._is_skipping
+
+    @property
+    def step(self) -> int:
+        return self._count_steps()
 
     def has_steps(self, site: str) -> bool:
         """Whether steps have ended in a loop of this site, in any start."""
@@ -208,7 +213,10 @@ class Place:
             turn_s, loop.top_s = time.monotonic() - loop.top_s, time.monotonic()
             self._saver.copy_top(loop, turn_s)
         if is_step and not loop.is_doubted:
-            self._steps.end_step(all(map(self._can_reach, self.stack[1:-1])))
+            unreachable = [each for each in self.stack[1:-1] if not self._can_reach(each)]
+            if unreachable:
+                self._saver.note_unreachable(unreachable[0])
+            self._steps.end_step(not unreachable)
         return True
 
     def begin(self) -> bool:
@@ -297,7 +305,7 @@ class Place:
             self._steps.end_epoch()
         is_wanted = is_outermost or loop.site in self._early_sites or loop.site not in self._ended_sites
         self._ended_sites.add(loop.site)
-        parent.exits[loop.key] = self._saver.copy_exit(is_outermost) if is_wanted else None
+        parent.exits[loop.key] = self._saver.copy_exit(is_outermost, is_wanted)
         if len(parent.exits) > _MOST_EXITS:
             del parent.exits[next(iter(parent.exits))]
 
@@ -337,7 +345,7 @@ class Place:
             parent = self.stack[-2]
             copy = parent.goal["exits"].get(loop.key) if parent.course is Course.THERE else None
             if copy:
-                self._restorer.load_exit(copy)
+                self._restorer.load_waypoint(copy)
         elif action is Action.FAIL_SHORT:
             self._restorer.lose_way(f"the loop {loop.site} ends after {loop.turn} turns, and the saved "
                                     f"state is from its turn {loop.goal['turn']}")

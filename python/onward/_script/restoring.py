@@ -2,7 +2,7 @@
 import contextlib
 import functools
 import traceback
-from typing import Any, Dict, Iterator, List, Optional
+from typing import Any, Callable, Dict, Iterator, List, Optional
 
 from .._variables.restore import Mismatch
 from . import files, heads, model
@@ -56,6 +56,7 @@ class Restorer:
     def skip(self, loop: Loop, copy: Any) -> None:
         assert loop.goal
         with self._finding_way():
+            files.repeat_waypoint(None)
             pulls = self._state.read_pulls(loop, self._unpack(copy) if copy else self._full_copy())
             self._iterators.skip(loop, pulls, loop.goal["turn"])
 
@@ -68,8 +69,7 @@ class Restorer:
 
         if self._place.end_head:
             self._place.end_head()
-        with self._finding_way():
-            self._state.load(self._place.stack[-1], self._unpack(copy), load_young_models)
+        self.load_waypoint(copy, load_young_models)
         if head_copy and head_copy["tree"]["calls"]:
             heads.load(self._place, self._unpack(head_copy),
                        functools.partial(self._load_models, self._place.stack[-1]))
@@ -78,9 +78,12 @@ class Restorer:
         with self._finding_way():
             self._state.load_variables(self._state.open(loop, copy))
 
-    def load_exit(self, copy: Any) -> None:
+    def load_waypoint(self, copy: Any, prepare: Callable[[], None] = lambda: None) -> None:
+        """The code behind a turn's top or a loop's end gets the variables and files that it had there."""
         with self._finding_way():
-            self._state.load(self._place.stack[-1], self._unpack(copy))
+            files.repeat_waypoint(None)
+            self._state.load(self._place.stack[-1], self._unpack(copy), prepare)
+            files.repeat_waypoint(copy["tree"].get("waypoint"))
 
     def load(self) -> None:
         for loop in self._place.stack:  # These copies lie in the snapshot, which ends with the load.

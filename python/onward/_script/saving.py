@@ -2,6 +2,7 @@
 import contextlib
 import errno
 import json
+import os
 import struct
 import time
 from typing import Any, Dict, Iterator, List, Optional, Set
@@ -10,7 +11,7 @@ import torch
 
 from .._variables import memory
 from .._variables.sight import undisturbed
-from . import files, heads, member, model, omissions, rewriting
+from . import files, heads, member, model, notes, omissions, rewriting
 from .data.threads import Threads
 from .place import Loop, Place
 from .snapshot import Target
@@ -21,7 +22,10 @@ from .updates import Updates
 
 _LIGHT_SHARE, _LONG_TURN_S = 0.003, 2.0  # of the time for light copies; a longer turn gets one all the same
 _LONG_TURN_SHARE = 0.02  # unless that takes more than this share of it
+_FREE_S, _FREE_FOR_TRIALS_S = 0.25, 30.0  # for light copies, on top of their share
+_MOST_UNSAVED_TURNS, _MOST_UNSAVED_STEPS = 30, 16  # A turn without its copy may last as so many long ones.
 _MOST_WHOLE_EXITS = 4
+_WAYPOINTS_OF_STEP = 1024
 
 
 class Saver:
@@ -34,6 +38,9 @@ class Saver:
         self._step, self._has_frozen = 0, False
         self._threads, self._spill = threads, spill
         self._begin_s, self._light_s, self._top_s = time.monotonic(), 0.0, 0.0
+        self._long_turn_note = os.path.join(start.run, "script", "long_turn")
+        self._long_turn_step: int = notes.read(self._long_turn_note) or 0
+        self._noted_s, self._has_failed = -1.0, False
 
     @contextlib.contextmanager
     def _copying_top(self, loop: Loop) -> Iterator[None]:
@@ -50,17 +57,53 @@ class Saver:
         before = self._state.baseline and self._state.baseline.checksums.get(storage._cdata)
         return bool(before) and memory.checksum(memory.storage_bytes(storage)) == before
 
+    def _can_afford(self, loop: Loop) -> bool:
+        """A turn that has made an optimizer is a trial, and says nothing about the length of the next one."""
+        free_s = _FREE_FOR_TRIALS_S if self._updates.optimizers_made > loop.optimizers_before else _FREE_S
+        return self._place.step <= self._long_turn_step \
+            or self._light_s <= free_s + _LIGHT_SHARE * (time.monotonic() - self._begin_s)
+
+    def note_unreachable(self, loop: Loop) -> None:
+        """A step cannot be saved, since this turn of the loop was taken for a short one. If the turn lasts,
+        it is begun again. The next start then makes all light copies up to here."""
+        if not loop.unsaved_steps:
+            loop.unsaved_s = time.monotonic()
+        loop.unsaved_steps += 1
+        turn_s = time.monotonic() - loop.unsaved_s
+        if turn_s < self._find_long_turn_s() or self._has_failed or self._place.is_lost:
+            return
+        if self._noted_s != loop.unsaved_s:  # A stop or a failure may come first.
+            notes.write(self._long_turn_note, self._place.step)
+            self._noted_s = loop.unsaved_s
+        if turn_s > _MOST_UNSAVED_TURNS * self._find_long_turn_s() \
+                and loop.unsaved_steps > _MOST_UNSAVED_STEPS + 2 * loop.most_unsaved_steps:
+            self._start.start_again(f"a long turn of the loop {loop.site} has followed short ones: the "
+                                    "script starts once more, so that onward can save that turn")
+
+    def _find_long_turn_s(self) -> float:
+        return max(_LONG_TURN_S, self._top_s / _LONG_TURN_SHARE)
+
+    def _pass_waypoint(self, copy: Copy, is_exit: bool) -> Copy:
+        copy.tree["waypoint"] = files.pass_waypoint(
+            self._place.step * _WAYPOINTS_OF_STEP + 2 * len(self._place.stack) + is_exit)
+        return copy
+
+    def _list_waypoints(self) -> List[Dict[str, Any]]:
+        return [copy.tree["waypoint"] for loop in self._place.stack
+                for copy in (loop.top_copy, *loop.exits.values()) if copy and "waypoint" in copy.tree]
+
     def copy_top(self, loop: Loop, turn_s: float) -> None:
         """Short turns get a copy only if a save is near, or as long as such copies cost next to nothing."""
         if self._place.end_head:
             self._place.end_head()
-        begin_s, loop.top_copy, loop.head_copy = time.monotonic(), None, None
-        if turn_s < max(_LONG_TURN_S, self._top_s / _LONG_TURN_SHARE) and not self.is_wanted \
-                and self._light_s > _LIGHT_SHARE * (begin_s - self._begin_s):
+        loop.most_unsaved_steps, loop.unsaved_steps = max(loop.most_unsaved_steps, loop.unsaved_steps), 0
+        is_wanted = self.is_wanted or self._can_afford(loop)
+        loop.top_copy, loop.head_copy, loop.optimizers_before = None, None, self._updates.optimizers_made
+        if turn_s < self._find_long_turn_s() and not is_wanted:
             return
         self._top_s = 0.0
         with self._copying_top(loop):
-            loop.top_copy = self._state.copy(loop, True)[0]
+            loop.top_copy = self._pass_waypoint(self._state.copy(loop, True)[0], False)
             loop.head_copy = heads.note(self._place, lambda: self._copy_models(loop), self._is_constant,
                                         lambda: self._copying_top(loop))
 
@@ -75,12 +118,17 @@ class Saver:
             loop.top_copy.tree["lacks_young_model"] |= capture.lacks_young_model
         return copy
 
-    def copy_exit(self, is_outermost: bool) -> Optional[Copy]:
+    def copy_exit(self, is_outermost: bool, is_wanted: bool) -> Optional[Copy]:
         """The code between two trainings may export the model, or make data or a teacher of it. So the copy
         from a training's end has the weights, and lacks only the state of step 1's optimizers."""
+        if not is_wanted and not self._can_afford(self._place.stack[-2]):
+            return None
+        begin_s = time.monotonic()
         is_light = not is_outermost or len(self._place.stack[0].exits) >= _MOST_WHOLE_EXITS
         with self._surviving(), undisturbed():
             copy = self._state.copy(self._place.stack[-1], is_light, self._list_optimizer_states())[0]
+            self._pass_waypoint(copy, True)
+            self._light_s += 0.0 if is_wanted else time.monotonic() - begin_s
             return copy if is_light else Copy(copy.tree, self._spill.keep(copy.blobs))
         return None
 
@@ -90,6 +138,7 @@ class Saver:
         try:
             yield
         except Exception as error:
+            self._has_failed = True
             self._start.warn(f"a copy of the script's state has failed: {type(error).__name__}: {error}")
 
     def _list_updated(self) -> Set[int]:
@@ -132,7 +181,8 @@ class Saver:
                         "chance": self._start.chance.record, "learned": sorted(rewriting.learned),
                         "model": tensors, **checks}
             head = json.dumps(manifest, separators=(",", ":"), check_circular=False).encode()
-            texts, updated = (head, files.note(step)), self._list_updated() if has_gpu else set()
+            texts = head, files.note(step, self._list_waypoints())
+            updated = self._list_updated() if has_gpu else set()
             try:
                 is_under_way = self._transfer.begin(target, texts, blobs, updated)
             except OSError as error:

@@ -13,7 +13,7 @@ from .._variables import choices
 from . import files, member, notes, place, preload, rewriting
 from .chance import Chance
 from .check import drill_clock
-from .output import Output
+from .output import Output, flush
 from .signals import Signals
 from .snapshot import Snapshot
 from .trackers import Trackers
@@ -68,11 +68,13 @@ class Start:
         stack_dump.offer()
         number = facts["start"]
         lesson = os.path.join(run, "script", f"relearned.{facts.get('previous', number - 1)}")
+        goes_back = os.path.exists(lesson) and self.member.is_connected
+        self._gradients = self._shown_gradients = 0  # The start before has printed its lines up to there.
         self._hides_prepared = notes.read(self._prepared_note())
         try:
             files.begin(run, self.rank, self.ranks, number, record, seed=self.chance.record["seed"],
                         name=self.name, candidate=facts.get("candidate", ""),
-                        goes_back=os.path.exists(lesson) and self.member.is_connected,
+                        goes_back=goes_back,
                         is_careful=facts["is_careful"] or os.path.exists(self.own_file("failed"))
                         or bool(self._hides_prepared))
         except files.libfiles.ChangedInput as error:
@@ -82,6 +84,9 @@ class Start:
             sys.exit(_REFUSED)
         if self.manifest:
             self.signals.begin()
+            self.output.mute()
+        elif goes_back:
+            self._shown_gradients = notes.read(self.own_file("shown_gradients")) or 1
             self.output.mute()
         self.place = vars(builtins)["__onward__"] = place.Place(
             self.show_life, self.manifest and self.manifest["place"]
@@ -138,9 +143,8 @@ class Start:
         that it has found prepared. The next start does that work again, and later ones do if that helps."""
         if self._hides_prepared is None and files.has_prepared():
             notes.write(self._prepared_note(), True)
-            self.member.say(member.RESTART, "the script's setup differs when it finds its data prepared: the "
-                                            "script starts once more, and prepares them again")
-            self.member.await_end()
+            self.start_again("the script's setup differs when it finds its data prepared: the script starts "
+                             "once more, and prepares them again")
         if self._hides_prepared:
             notes.write(self._prepared_note(), False)
 
@@ -183,19 +187,27 @@ class Start:
             self.place.is_lost = True
             self.name_unsaved(f"no further state is saved, so a failure loses all later steps: {reason}")
 
+    def count_gradient(self) -> None:
+        self._gradients += 1
+        if self._gradients == self._shown_gradients:
+            self.output.unmute()
+
     def learn(self, lessons: Set[str], paths: List[str]) -> None:
         """Starts the task again, with the loops of these files followed."""
         if not self.join():
             return
+        flush()
+        notes.write(self.own_file("shown_gradients"), max(self._gradients, self._shown_gradients))
         with open(self.own_file("learned"), "w") as file:
             json.dump(sorted({*rewriting.learned, *lessons}), file)
         open(os.path.join(self.run, "script", f"relearned.{self.member.facts['start']}"), "w").close()
-        self.member.say(
-            member.RESTART,
-            f"the training loop is in {', '.join(paths)}: the script starts once more, "
-            "so that onward can follow that loop",
-        )
-        self.member.await_end()
+        self.start_again(f"the training loop is in {', '.join(paths)}: the script starts once more, so that "
+                         "onward can follow that loop")
+
+    def start_again(self, reason: str) -> None:
+        if self.member.is_connected:
+            self.member.say(member.RESTART, reason)
+            self.member.await_end()
 
     def differ(self, text: str) -> None:
         """Ends this start, unless the user has accepted differences."""
@@ -233,6 +245,8 @@ class Start:
                 files.end()
                 for text in files.warnings():
                     self.warn(text)
+        if is_well and self.signals.has_dropped_stop:
+            self.member.send(member.ENDS)
         self.signals.end()
         place.switch(False)
         self.member.end(exit_status)

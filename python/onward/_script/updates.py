@@ -30,6 +30,7 @@ def _is_in_other_loop(frame: Any, followed: int) -> bool:
 class Updates:
     def __init__(self, start: Any, where: Place, note_loss: Callable[[Any], None]) -> None:
         self.optimizers: Any = weakref.WeakSet()
+        self.optimizers_made = 0
         self.rate: Any = None  # of the newest update
         self.before_update: Callable[[], None] = lambda: None
         self.before_first_gradient: Callable[[], None] = lambda: None
@@ -59,8 +60,12 @@ class Updates:
             return engine_class.run_backward(engine, *arguments, **options)
 
         variable._execution_engine = type("Engine", (engine_class,), {"run_backward": run_backward})()
-        torch_private.watch_optimizers(self.optimizers.add)
+        torch_private.watch_optimizers(self._note_optimizer)
         importlib.import_module("torch.optim.optimizer").register_optimizer_step_pre_hook(self._note_update)
+
+    def _note_optimizer(self, optimizer: Any) -> None:
+        self.optimizers.add(optimizer)
+        self.optimizers_made += 1
 
     def _note_update(self, optimizer: Any, *_: Any) -> None:
         if place.is_on():
@@ -109,6 +114,7 @@ class Updates:
 
     def _look_for_loops(self) -> None:
         """A loop that is still running at the gradient after an update has to be a followed one."""
+        self._start.count_gradient()
         site = self._place.stack[-1].site
         has_updated, self._updates_seen = self._place.count_updates() > self._updates_seen, \
             self._place.count_updates()

@@ -169,6 +169,10 @@ def _of_processes(name: str) -> Callable[[Any], Any]:
     return lambda _: getattr(sys.modules["multiprocessing"], name)()
 
 
+def _holds_rows(session: Any) -> Any:
+    return (session.new or session.identity_map) and "holds rows of a database in memory"
+
+
 ROWS: Dict[Any, Calls] = {
     type(threading.Lock()): _anew(lambda _: threading.Lock()),
     type(threading.RLock()): _anew(lambda _: threading.RLock()),
@@ -190,6 +194,9 @@ ROWS: Dict[Any, Calls] = {
     "multiprocessing.BaseProcess": Calls(_get_process, lambda *_: None, _make_process),
     "subprocess.Popen": Calls(_get_command, lambda *_: None, _make_command),
     **dict.fromkeys(("_ctypes._CData", "ctypes._CData"), Calls(_get_c_data, _put_c_data)),
+    # These hand out the connections of this process. The rows of SQLite follow the state by themselves.
+    **{f"sqlalchemy.{name}": Calls(lambda _: None, lambda *_: None)
+       for name in ("Engine", "Pool", "Dialect", "Session", "sessionmaker", "scoped_session")},
 }
 
 _CHILD = "is a running child process, whose state onward cannot copy"
@@ -202,6 +209,8 @@ _COMPLAINTS: Dict[Any, Callable[[Any], Any]] = {
     "multiprocessing.BaseProxy": lambda _: "stands for an object that another process has",
     "mmap.mmap": lambda mapping: open_files.is_too_large(mapping)
     and "is a mapping that is too large to copy",
+    "sqlalchemy.Session": _holds_rows,
+    "sqlalchemy.scoped_session": lambda sessions: sessions.registry.has() and _holds_rows(sessions()),
     "concurrent.Future": lambda future: not future.done() and _UNFINISHED,
     "multiprocessing.ApplyResult": lambda result: not result.ready() and _UNFINISHED,
 }

@@ -12,6 +12,7 @@ from .. import clocks, files, notes
 _NOTED_BYTES, _SEARCHED_BYTES, _MOST_FILES = 1 << 16, 1 << 20, 32
 _STREAMS = ("standard output", "standard error")
 _CLOCK = re.compile(r"\d+(?::\d\d?)+(?:[.,]\d+)?|\d+([-/.])\d\d?\1\d+|\b\d\d/\d\d\b(?= +\d+:)|\x1b\[[\d;]*m")
+_UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _NUMERAL = re.compile(r"[\w.]*\d[\w.]*(?:(?<=e)[-+]\d+)?")
 _NUMBER = re.compile(r"\d{1,7}(\.\d*(e[-+]?\d+)?|e[-+]?\d+)?")
 _WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
@@ -25,7 +26,7 @@ _MEASURES = re.compile(r"\w*(time|sec|flop|mem|stamp|laten|speed|throughput|elap
 
 def _split(line: str, label: str, is_timed: bool) -> Tuple[str, List[str]]:
     """Returns the line without its numbers, and those of the numbers that count."""
-    line, numbers, end = _CLOCK.sub("", line), [], 0
+    line, numbers, end = _CLOCK.sub("", _UUID.sub("", line)), [], 0
     for found in _NUMERAL.finditer(line):
         words, unit = _WORD.findall(f"{label} {line[end:found.start()]}"), _UNIT.match(line, found.end())
         number, end = _NUMBER.fullmatch(found[0]), unit.end() if unit else found.end()

@@ -13,7 +13,7 @@ import json
 import os
 import sys
 import weakref
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from ..._ranks.imports import after_import
 from . import compressed, hdf5, libfiles, mapped, sqlite, temporary
@@ -22,6 +22,7 @@ from .libfiles import check, fetch, library, place_of
 suspended, warnings = libfiles.suspended, libfiles.warnings
 _GO_BACK, _HIDE_PREPARED = 1, 2
 _OWN_PART = b"\0" * 64 + b"of the script:"  # of a record. The library takes the zeros for a torn entry.
+_Waypoint = ctypes.c_int64 * 4  # struct onward_files_waypoint
 _buffered: Any = weakref.WeakSet()
 _plain_loaders = vars(ctypes)["_dlopen"], _imp.create_dynamic
 
@@ -168,6 +169,20 @@ def end_setup() -> None:
     temporary.end_setup()
 
 
+def pass_waypoint(number: int) -> Dict[str, Any]:
+    """A restoring start may run the script again from here. All ranks give the same positive number."""
+    waypoint = _Waypoint(number)
+    check(library.onward_files_pass_waypoint(waypoint))
+    return {"files": list(waypoint), "sqlite": sqlite.note()}
+
+
+def repeat_waypoint(waypoint: Optional[Dict[str, Any]]) -> None:
+    """Shows the files as they were at that waypoint. None shows those of the restored step again."""
+    check(library.onward_files_repeat_waypoint(ctypes.c_int64(waypoint["files"][0] if waypoint else 0)))
+    if waypoint:
+        sqlite.repeat_waypoint(waypoint["files"][0], waypoint["sqlite"])
+
+
 def arrive() -> None:
     flush()
     with compressed.renewed(), hdf5.reopened():
@@ -177,7 +192,10 @@ def arrive() -> None:
     vars(ctypes)["_dlopen"], vars(sys.modules["_imp"])["create_dynamic"] = _plain_loaders
 
 
-def note(step: int) -> bytes:
+def note(step: int, waypoints: Sequence[Dict[str, Any]] = ()) -> bytes:
+    """`waypoints` lie on the way back to this step."""
+    for each in waypoints:
+        check(library.onward_files_keep_waypoint(_Waypoint(*each["files"])))
     flush()
     compressed.complete()
     own = {"hdf5": hdf5.complete(), "sqlite": sqlite.note(), "temporary": temporary.note()}

@@ -6,7 +6,7 @@ import re
 from typing import Any, Iterator, List
 
 library: Any = ctypes.CDLL(None)  # The member has preloaded it.
-_SCRATCH = re.compile(r".*/files/\d+/(scratch|witness)(?=/)")
+_SCRATCH = re.compile(r".*/files/\d+/(scratch(/\.waypoint-\d+)?|witness)(?=/)")
 _INPUT_ERROR = -7  # ONWARD_ERR_INPUT
 _warned: List[str] = []
 

@@ -1,8 +1,8 @@
 """Brings back the script's SQLite databases, row by row, since other tasks may share them.
 
 Each changed row goes to a log (sqlite_log.py), and a restore undoes the rows after its note. On the way back
-and after a stop, a connection works on a *copy* of its database. The databases of libraries, such as
-MLflow's, are not followed: they get a copy only after a stop.
+and after a stop, a connection works on a *copy* of its database. The databases of trackers, and those
+that a library keeps in a cache, are not followed: they get a copy only after a stop.
 """
 import contextlib
 import functools
@@ -17,10 +17,13 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Set
 
 from ..._variables.ownership import is_own_file
 from . import sqlite_changes, sqlite_log
-from .libfiles import path_of, surviving, suspended, warn
+from .libfiles import library, path_of, surviving, suspended, warn
 from .sqlite_changes import Change, run
 
 _CARRIERS = ("sqlite3", "sqlalchemy", "sqlmodel", "pandas", "peewee", "dataset", "sqlite_utils", "contextlib")
+# These cannot take a value back (trackers.py), or write from threads and processes of their own.
+_TRACKERS = ("mlflow", "wandb", "aim", "swanlab", "trackio", "clearml", "comet_ml", "neptune", "coverage",
+             "IPython", "filelock")
 _SETTERS = ("create_function", "create_aggregate", "create_collation", "create_window_function",
             "set_authorizer", "set_progress_handler", "set_trace_callback", "enable_load_extension",
             "load_extension")
@@ -35,12 +38,15 @@ class _Task:
     folder = ""  # of the copies
     phase = "real"  # or "setup" and "way" of a restoring start, or "witness"
     has_setup_ended = False
+    waypoint = 0  # that the way repeats, with copies of its own
+    waypoint_note: Dict[str, Any] = {}
+    rewound: Set[str] = set()  # the databases from which this rank has taken its rows since that waypoint
     owed: Dict[str, List[Change]] = {}  # of the transactions that were open at the restored note
     begun: Dict[str, int] = {}  # the offset in the log of each transaction that is still owed
 
 
 _links: Any = weakref.WeakSet()
-paths: Set[str] = set()  # of all databases that the script has opened
+paths: Dict[str, bool] = {}  # of all databases that the script has opened, and whether each is followed
 
 
 class _Link:
@@ -64,16 +70,21 @@ class _Link:
         if _Task.phase == "real" or not (self.is_own or _Task.phase == "witness"):
             return self.path
         copy = _name_copy(self.path)
-        if not os.path.exists(copy) and not writes:
+        later = _take_later_changes(self.path)
+        if not os.path.exists(copy) and not (writes or later):
             return self.path
         if not os.path.exists(copy):
             _make_copy(self.path, copy, self._release())
+        if later:
+            with suspended(), sqlite_log.connect(copy) as connection:
+                sqlite_changes.undo(connection, later, lambda _: None)
         return copy
 
     def _release(self) -> List[Change]:
         """Ends the open transaction, and returns what it has changed in the real file."""
         is_open = bool(self.place) and self.is_in_transaction()
-        changes = _Task.log.since(self.path, self.begun) if is_open and self.begun is not None else []
+        changes = _Task.log.since(self.path, _Task.log.start, self.begun) \
+            if is_open and self.begun is not None else []
         if is_open:
             sys.modules["sqlite3"].Connection.rollback(self._connection())
         self.begun = None
@@ -179,13 +190,21 @@ class _Link:
 
 def _name_copy(path: str) -> str:
     name = hashlib.blake2b(os.fsencode(path), digest_size=8).hexdigest()
-    return os.path.join(_Task.folder, f"{name}.{'witness' if _Task.phase == 'witness' else 'way'}")
+    return os.path.join(_Task.folder, f"{name}.{'witness' if _Task.phase == 'witness' else _Task.waypoint}")
+
+
+def _take_later_changes(path: str) -> List[Change]:
+    """Returns this rank's changes since the repeated waypoint, at the first call for a database."""
+    if _Task.phase != "way" or not _Task.waypoint or path in _Task.rewound:
+        return []
+    _Task.rewound.add(path)
+    return list(_Task.log.since(path, _Task.waypoint_note["start"], _Task.waypoint_note["offset"]))
 
 
 def _make_copy(path: str, copy: str, uncommitted: List[Change]) -> None:
     """A repeated setup gets the database as the first one found it. All ranks share the copy."""
     part = f"{copy}.{os.urandom(4).hex()}"
-    is_visible = os.path.exists(path) and os.path.getsize(path) > 0
+    is_visible = _Task.phase == "way" and _Task.waypoint or os.path.exists(path) and os.path.getsize(path) > 0
     os.makedirs(_Task.folder, exist_ok=True)
     with suspended(), sqlite_log.connect(part) as target:
         if is_visible and os.path.exists(path):
@@ -311,14 +330,18 @@ def _mix(own: type, kind: type) -> Any:
     return type(kind.__name__, (own, kind), names)
 
 
-def _is_called_by_script() -> bool:
+def _is_followed(path: str) -> bool:
+    """The first connection decides, so that one from a restore or from a pool's thread is treated alike."""
     frame: Any = sys._getframe(2)
+    packages = set()
     while frame and not is_own_file(frame.f_code.co_filename):
-        package = frame.f_globals.get("__name__", "").partition(".")[0]
-        if package not in _CARRIERS:
-            return bool(package == "onward")  # A restore makes the connection.
+        packages.add(frame.f_globals.get("__name__", "").partition(".")[0])
         frame = frame.f_back
-    return frame is not None
+    if frame and packages.issubset(_CARRIERS):
+        paths.setdefault(path, True)
+        return True
+    return paths.setdefault(path, packages.isdisjoint(_TRACKERS) and bool(
+        library.onward_files_follows(os.fsencode(os.path.dirname(path)))))
 
 
 def _create(path: str) -> bool:
@@ -327,8 +350,12 @@ def _create(path: str) -> bool:
         os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644))
         if _Task.phase == "real":
             _Task.log.add(path, sqlite_log.CREATED)
-        else:
-            os.remove(_name_copy(path))  # The script has removed its database.
+        else:  # The script may have removed its database, or has made it behind a waypoint.
+            _Task.rewound.add(path)
+            os.makedirs(_Task.folder, exist_ok=True)
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(_name_copy(path))
+            open(_name_copy(path), "ab").close()
     return os.path.exists(path)
 
 
@@ -358,7 +385,8 @@ def hook(sqlite3: Any) -> None:
             name, query = urllib.parse.unquote(parts.path), parts.query
         if not _Task.log or name in ("", ":memory:") or "mode=memory" in query or not isinstance(kind, type):
             return plain(database, *arguments, **options)
-        path, is_own = _resolve(name), _is_called_by_script()
+        path = _resolve(name)
+        is_own = _is_followed(path)
         if is_own and not (os.path.exists(path) if re.search("mode=r[ow]($|&)", query) else _create(path)):
             return plain(database, *arguments, **options)  # It raises the error that the script expects.
 
@@ -375,7 +403,6 @@ def hook(sqlite3: Any) -> None:
         link.move(_Task.phase != "real" and (not is_real or is_own and _Task.phase == "setup" and (
             os.path.getsize(path) == 0 or bool(_Task.log.of_task(path)))))
         _links.add(link)
-        paths.add(path)
         return connection
 
     sqlite3.connect = sqlite3.dbapi2.connect = connect
@@ -396,6 +423,10 @@ def begin(run_directory: str, rank: str, start: int, noted: Optional[Dict[str, A
 
 def end_setup() -> None:
     _Task.has_setup_ended, _Task.phase = True, "way" if _Task.phase == "setup" else _Task.phase
+
+
+def repeat_waypoint(number: int, noted: Dict[str, Any]) -> None:
+    _Task.waypoint, _Task.waypoint_note, _Task.rewound = number, noted, set()
 
 
 def arrive() -> None:

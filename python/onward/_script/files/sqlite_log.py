@@ -61,10 +61,11 @@ class Log:
                 self._descriptor = os.open(self._path(self.start), flags, 0o600)
             os.write(self._descriptor, line.encode())
 
-    def since(self, database: str, offset: int) -> List[Change]:
-        """Returns this start's changes of one database."""
-        lines = _read(self._path(self.start), offset) if self.size() > offset else ()
-        return [change for _, path, change in lines if path == database]
+    def since(self, database: str, start: int, offset: int) -> List[Change]:
+        """Returns this rank's changes of one database, from an offset in the log of that start on."""
+        return [change for number, log in self._list(self._rank) if number >= start
+                for _, path, change in _read(log, offset if number == start else 0)
+                if path == database and change != CREATED]
 
     def of_task(self, database: str) -> List[Change]:
         """Returns all ranks' changes of one database."""
