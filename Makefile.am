@@ -414,4 +414,4 @@ EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/la
 	scripts/site doc/site/build.py doc/site/references.py doc/site/style.css \
 	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/fuzz/inputs $(mpi_tests) \
 	tests/soak/kills.py tests/soak/patient.py tests/soak/resident.py tests/soak/forward.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/fsdp.sh tests/lab/export_gpt2.py tests/lab/README.md $(lab_tests) $(lab_more_tests) \
-	tests/slurm/slurm tests/slurm/lib.sh $(slurm_tests) $(slurm_quick_tests)
+	tests/slurm/slurm tests/slurm/lib.sh $(slurm_tests)

@@ -17,6 +17,11 @@ lab_tests = \
 	tests/lab/plate_host.lab \
 	tests/lab/plate_sizes.lab \
 	tests/lab/restore_transfers.lab \
+	tests/lab/world.lab \
+	tests/lab/crash.lab \
+	tests/lab/kill.lab \
+	tests/lab/node_loss.lab \
+	tests/lab/returns.lab \
 	tests/lab/supervisor.lab \
 	tests/lab/takeover.lab \
 	tests/lab/train.lab \
@@ -35,7 +40,6 @@ lab_more_tests = \
 	tests/lab/trust.lab \
 	tests/lab/changed_copy.lab \
 	tests/lab/common_stall.lab \
-	tests/lab/crash.lab \
 	tests/lab/doctor.lab \
 	tests/lab/drill.lab \
 	tests/lab/ended.lab \
@@ -57,7 +61,6 @@ lab_more_tests = \
 	tests/lab/in_place.lab \
 	tests/lab/in_place_resident.lab \
 	tests/lab/kept_shards.lab \
-	tests/lab/kill.lab \
 	tests/lab/last_save.lab \
 	tests/lab/last_words.lab \
 	tests/lab/late_heal.lab \
@@ -68,7 +71,6 @@ lab_more_tests = \
 	tests/lab/names.lab \
 	tests/lab/nfs.lab \
 	tests/lab/nfs_job.lab \
-	tests/lab/node_loss.lab \
 	tests/lab/odd_path.lab \
 	tests/lab/one_by_one.lab \
 	tests/lab/one_host.lab \
@@ -85,7 +87,6 @@ lab_more_tests = \
 	tests/lab/rack.lab \
 	tests/lab/resident_restart.lab \
 	tests/lab/respawn.lab \
-	tests/lab/returns.lab \
 	tests/lab/ridge.lab \
 	tests/lab/routed.lab \
 	tests/lab/run_plain.lab \
@@ -95,7 +96,6 @@ lab_more_tests = \
 	tests/lab/storm.lab \
 	tests/lab/two_at_once.lab \
 	tests/lab/undrain.lab \
-	tests/lab/world.lab \
 	tests/lab/wrong_bits.lab \
 	tests/lab/many_hosts.lab \
 	tests/lab/fsdp_points.lab \

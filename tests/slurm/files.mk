@@ -1,9 +1,25 @@
 # slurm_tests: jobs of a real Slurm on the lab's hosts, shell scripts tests/slurm/NAME.slurm, run by
 # `make check-slurm'. They need root and Debian's slurm-wlm and munge, and skip elsewhere.
-# slurm_quick_tests: the shortest of them, by `make check-slurm-quick' alone.
-slurm_quick_tests = tests/slurm/quick.slurm tests/slurm/job_script.slurm tests/slurm/srun.slurm tests/slurm/generated_quick.slurm
-# The longest come first, since several run at once.
+# slurm_quick_tests: those that each change has to pass, by `make check-slurm-quick'. The longest come first.
+slurm_quick_tests = \
+	tests/slurm/dead_nodes.slurm \
+	tests/slurm/batch_host.slurm \
+	tests/slurm/srun.slurm \
+	tests/slurm/generated_quick.slurm \
+	tests/slurm/preempted.slurm \
+	tests/slurm/time_limit.slurm \
+	tests/slurm/allocation.slurm \
+	tests/slurm/node_loss.slurm \
+	tests/slurm/srun_block.slurm \
+	tests/slurm/drain.slurm \
+	tests/slurm/world_preempted.slurm \
+	tests/slurm/as_mpirun.slurm \
+	tests/slurm/crash.slurm \
+	tests/slurm/streams.slurm \
+	tests/slurm/job_script.slurm \
+	tests/slurm/quick.slurm
 slurm_tests = \
+	$(slurm_quick_tests) \
 	tests/slurm/generated.slurm \
 	tests/slurm/recipes.slurm \
 	tests/slurm/recipe_jobs.slurm \
@@ -14,39 +30,27 @@ slurm_tests = \
 	tests/slurm/job_spares.slurm \
 	tests/slurm/job_limits.slurm \
 	tests/slurm/side_by_side.slurm \
-	tests/slurm/dead_nodes.slurm \
 	tests/slurm/submitit.slurm \
 	tests/slurm/job_habits.slurm \
 	tests/slurm/srun_nodes.slurm \
 	tests/slurm/recipe_strikes.slurm \
 	tests/slurm/srun_containers.slurm \
-	tests/slurm/srun_block.slurm \
 	tests/slurm/tutorial.slurm \
 	tests/slurm/script_grow.slurm \
 	tests/slurm/preempted_torch.slurm \
 	tests/slurm/grow_limit.slurm \
 	tests/slurm/grow_takeover.slurm \
-	tests/slurm/node_loss.slurm \
-	tests/slurm/batch_host.slurm \
-	tests/slurm/preempted.slurm \
-	tests/slurm/world_preempted.slurm \
 	tests/slurm/templates.slurm \
 	tests/slurm/stops.slurm \
-	tests/slurm/time_limit.slurm \
 	tests/slurm/lent_launcher.slurm \
 	tests/slurm/site.slurm \
 	tests/slurm/site_limits.slurm \
 	tests/slurm/join.slurm \
 	tests/slurm/give_back.slurm \
-	tests/slurm/allocation.slurm \
-	tests/slurm/as_mpirun.slurm \
-	tests/slurm/crash.slurm \
-	tests/slurm/drain.slurm \
 	tests/slurm/gpus.slurm \
 	tests/slurm/pyxis.slurm \
 	tests/slurm/resident.slurm \
 	tests/slurm/step_options.slurm \
-	tests/slurm/streams.slurm \
 	tests/slurm/submit.slurm \
 	tests/slurm/unhealthy.slurm \
 	tests/slurm/torchrun.slurm \
