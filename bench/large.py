@@ -10,6 +10,7 @@ import glob
 import json
 import math
 import os
+import random
 import signal
 import statistics
 import subprocess
@@ -58,12 +59,12 @@ def control_group() -> Iterator[Tuple[Path, Tuple[str, str]]]:
 class Run:
     """Trains for `seconds` from the first step on, or until `saves` states are saved.
 
-    It kills a rank at the times `kills_s`.
+    It kills a rank at the times `kills_s`. A kill waits until the restart before it has made a step.
     """
 
     def __init__(self, options: argparse.Namespace, launcher: List[str], seconds: float, save_steps: int = 0,
                  kills_s: Tuple[float, ...] = (), saves: float = math.inf) -> None:
-        self._saves = saves
+        self._saves, self._killed = saves, 0
         self.notes: List[Note] = []
         self.peak_gb = 0.0
         self.saved_s: Dict[int, float] = {}  # when each saved step could first be restored
@@ -95,9 +96,14 @@ class Run:
             self.peak_gb = max(self.peak_gb, sum(int(used[name]) for name in names) / 2**30)
             for step in self._list_saved():
                 self.saved_s.setdefault(step, now_s())
-            if kills_s and self.notes and now_s() > self.notes[0].time_s + kills_s[0]:
-                os.kill(self.notes[-1].pid, signal.SIGKILL)
+            if kills_s and self.notes and now_s() > self.notes[0].time_s + kills_s[0] \
+                    and not self._is_restarting():
+                self._killed = self.notes[-1].pid
+                os.kill(self._killed, signal.SIGKILL)
                 kills_s.pop(0)
+
+    def _is_restarting(self) -> bool:
+        return self.notes[-1].pid == self._killed or self.notes[-1].step == 1
 
     def _list_saved(self) -> List[int]:
         found = [int(Path(path).parent.name) for path in glob.glob(f"{self._folder}/saved/*/.metadata")]
@@ -129,7 +135,8 @@ class Run:
                                    if time_s <= each.time_s] + [self.notes[0].time_s]) for each in self.notes]
 
     def useful_share(self, step_s: float) -> float:
-        return (self.notes[-1].step - 1) * step_s / self.seconds
+        step = max(self.saved_s, default=1) if self._is_restarting() else self.notes[-1].step
+        return (step - 1) * step_s / self.seconds
 
     def describe_restarts(self) -> str:
         """A start of onward computes step 1 again before it jumps."""
@@ -139,7 +146,7 @@ class Run:
 
 
 def measure(options: argparse.Namespace) -> None:
-    onward = [os.path.abspath(os.path.join(options.build, "onward")), "torchrun"]
+    onward = [os.path.abspath(os.path.join(options.build, "onward")), "torchrun", "--max-restarts", "100"]
     state_gb = RANKS * options.gb
     plain = Run(options, TORCHRUN, options.plain)
     step_s = plain.mean_step_s()
@@ -150,10 +157,11 @@ def measure(options: argparse.Namespace) -> None:
         print(f"{name}: standstill {run.standstill_s():.2f} s for a copy; {run.peak_gb:.2f} GB, "
               f"{(run.peak_gb - plain.peak_gb) / state_gb:.2f} times the state more; time "
               f"{run.mean_step_s() / step_s:.3f} x, in the second half "
-              f"{run.mean_step_s(0.5) / step_s:.3f} x; a kill loses at most {max(losses_s):.0f} s, on average "
-              f"{statistics.mean(losses_s):.0f} s; saved steps {sorted(run.saved_s)}", flush=True)
+              f"{run.mean_step_s(0.5) / step_s:.3f} x; a kill loses at most {max(losses_s):.0f} s, on "
+              f"average {statistics.mean(losses_s):.0f} s; saved steps {sorted(run.saved_s)}", flush=True)
 
-    report("onward", Run(options, onward, options.calm))
+    if options.calm:
+        report("onward", Run(options, onward, options.calm))
     probe_steps = max(2, math.ceil(options.probe / step_s))
     probe = Run(options, TORCHRUN, START_LIMIT_S, probe_steps, saves=PROBED_SAVES)
     report(f"async_save every {probe_steps} steps", probe)
@@ -163,12 +171,15 @@ def measure(options: argparse.Namespace) -> None:
     best_steps = math.ceil(max(math.sqrt(2 * cost_s * options.between), write_s) / step_s)
     print(f"async_save costs {cost_s:.2f} s in all, and ends after {write_s:.1f} s; its best interval is "
           f"{best_steps} steps", flush=True)
-    kills_s = tuple((index + 0.6) * options.between for index in range(options.kills))
+    chance = random.Random(options.seed)
+    kills_s = tuple((index + chance.uniform(0.2, 0.8)) * options.between for index in range(options.kills))
+    print("kills at", *(f"{each:.0f}" for each in kills_s), "s", flush=True)
     systems = ("onward", onward, 0), ("async_save", TORCHRUN, best_steps)
     for name, launcher, steps in systems if kills_s else ():
         run = Run(options, launcher, options.kills * options.between, steps, kills_s)
         print(f"{name} with a kill every {options.between:g} s: useful work {run.useful_share(step_s):.1%}; "
-              f"{run.peak_gb:.2f} GB; {run.describe_restarts()}", flush=True)
+              f"{run.peak_gb:.2f} GB; {run.describe_restarts()}; saved steps {sorted(run.saved_s)}; "
+              f"the median step {statistics.median(run.step_times_s().values()):.3f} s", flush=True)
 
 
 def main() -> None:
@@ -177,10 +188,11 @@ def main() -> None:
     parser.add_argument("--case", choices=("sleep", "fsdp"), default="sleep")
     parser.add_argument("--gb", type=float, default=1.5, help="the state of a rank")
     parser.add_argument("--plain", type=float, default=60, help="seconds of torchrun without saving")
-    parser.add_argument("--calm", type=float, default=600, help="seconds of onward without a kill")
+    parser.add_argument("--calm", type=float, default=600, help="seconds of onward without a kill, or 0")
     parser.add_argument("--probe", type=float, default=20, help="seconds between the peer's trial saves")
-    parser.add_argument("--kills", type=int, default=4)
-    parser.add_argument("--between", type=float, default=300, help="seconds between two kills")
+    parser.add_argument("--kills", type=int, default=6)
+    parser.add_argument("--between", type=float, default=300, help="mean seconds between two kills")
+    parser.add_argument("--seed", type=int, default=1, help="for the moments of the kills")
     # In the store of torchrun's agent, restarted workers would find their predecessors' addresses.
     os.environ.update(PYTHON_EXEC=sys.executable, OMP_NUM_THREADS="1", TORCH_DISABLE_SHARE_RDZV_TCP_STORE="1")
     measure(parser.parse_args())

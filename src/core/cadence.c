@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "core/interval.h"
+
 /* A step earns 1 / EARNING_DIVISOR of its time. The credit begins with the earnings of FIRST_STEPS,
  * since the first set also loads HDF5, and holds those of MOST_STEPS at most. */
 enum { EARNING_DIVISOR = 20, CHEAP_DIVISOR = 25, FIRST_STEPS = 5, MOST_STEPS = 20 };
@@ -51,16 +53,19 @@ bool cadence_judge(struct cadence *cadence, const struct cadence_sample *sample)
     return false;
 }
 
-int64_t cadence_interval_ns(const struct cadence_costs *costs)
+static int64_t longer(int64_t one_ns, int64_t other_ns)
 {
-    double cores = costs->idle_cores > 1      ? 0.5
-                   : costs->idle_cores > 0.02 ? costs->idle_cores / 2
-                                              : 0.01;
-    const int64_t limits_ns[] = {100 * costs->standstill_ns,
-                                 (int64_t)((double)costs->processor_ns / cores),
-                                 2 * costs->transfer_ns};
-    int64_t interval_ns = 0;
-    for (size_t i = 0; i < sizeof limits_ns / sizeof *limits_ns; i++)
-        interval_ns = limits_ns[i] > interval_ns ? limits_ns[i] : interval_ns;
-    return interval_ns;
+    return one_ns > other_ns ? one_ns : other_ns;
+}
+
+int64_t cadence_interval_ns(const struct cadence_costs *costs, int64_t mtbf_ns)
+{
+    double idle = costs->idle_cores > 1 ? 1 : costs->idle_cores > 0.02 ? costs->idle_cores : 0.02;
+    int64_t interval_ns =
+        longer(100 * costs->standstill_ns, (int64_t)((double)costs->processor_ns / (idle / 2)));
+    int64_t delay_ns = costs->standstill_ns + (int64_t)((double)costs->processor_ns * (1 - idle));
+    int64_t optimum_ns = 1000 * interval_optimum_us(delay_ns / 1000 + 999, mtbf_ns / 1000);
+    if (mtbf_ns > 0 && optimum_ns < interval_ns)
+        interval_ns = optimum_ns;
+    return longer(interval_ns, 2 * longer(costs->processor_ns, costs->transfer_ns));
 }

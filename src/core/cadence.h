@@ -54,7 +54,10 @@ struct cadence_costs {
  *
  *     the standstill   1 % of the time
  *     the processor    half of the idle cores, but at least 1 % and at most half of one core
- *     the transfer     half of the time */
-int64_t cadence_interval_ns(const struct cadence_costs *costs);
+ *     the transfer     half of the time
+ *
+ * mtbf_ns is the task's running time for each failure so far, or 0 without any. If repeated steps
+ * would cost more than further copies, the limits of 1 % give way to the optimum of interval.h. */
+int64_t cadence_interval_ns(const struct cadence_costs *costs, int64_t mtbf_ns);
 
 #endif

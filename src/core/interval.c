@@ -56,12 +56,17 @@ static int64_t square_root(int64_t value)
     return low;
 }
 
+int64_t interval_optimum_us(int64_t cost_us, int64_t mtbf_us)
+{
+    int64_t mtbf_ms = at_most(mtbf_us / 1000, max_mtbf_ms);
+    int64_t cost_limit_ms = INT64_MAX / 2 / (mtbf_ms > 0 ? mtbf_ms : 1);
+    return 1000 * square_root(2 * at_most(cost_us / 1000, cost_limit_ms) * mtbf_ms);
+}
+
 int64_t interval_us(const struct interval *interval, int64_t min_us, int64_t max_us)
 {
-    int64_t cost_ms = (interval->cost_us == 0 ? second_us : interval->cost_us) / 1000;
-    int64_t mtbf_ms = at_most(interval_mtbf_us(interval) / 1000, max_mtbf_ms);
-    int64_t cost_limit_ms = INT64_MAX / 2 / (mtbf_ms > 0 ? mtbf_ms : 1);
-    int64_t optimum_us = 1000 * square_root(2 * at_most(cost_ms, cost_limit_ms) * mtbf_ms);
+    int64_t optimum_us = interval_optimum_us(interval->cost_us == 0 ? second_us : interval->cost_us,
+                                             interval_mtbf_us(interval));
     if (max_us == 0)
         max_us = 3600 * second_us > min_us ? 3600 * second_us : min_us;
     optimum_us = at_most(optimum_us, max_us);

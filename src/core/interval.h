@@ -25,6 +25,9 @@ void interval_observe_failure(struct interval *interval);
 /* Mean time between failures, prior included. */
 int64_t interval_mtbf_us(const struct interval *interval);
 
+/* Returns sqrt(2 C M), in whole milliseconds. */
+int64_t interval_optimum_us(int64_t cost_us, int64_t mtbf_us);
+
 /* Returns the interval, clamped to [min_us, max_us]. A max_us of 0 means one hour, or min_us if
  * that is longer. */
 int64_t interval_us(const struct interval *interval, int64_t min_us, int64_t max_us);

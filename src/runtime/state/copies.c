@@ -207,6 +207,18 @@ static void count_steps(struct onward *ow)
     mark_counted_limit(ow, !copies->cadence.is_each_step ? -1 : safe > counted ? safe : counted);
 }
 
+/* The controller counts the failures, and each member has its state from the opening. */
+static void recall_failures(struct onward *ow)
+{
+    struct controller *core = controller_load(ow->heritage.core, ow->heritage.core_size);
+    if (!core)
+        return;
+    const struct controller_interval seen = controller_get_interval(core);
+    controller_destroy(core);
+    ow->state->copies.failures = seen.failures;
+    ow->state->copies.observed_since_ns = clock_ns() - 1000 * seen.observed_us;
+}
+
 void copies_opened(struct onward *ow, const struct copy_id *from)
 {
     int64_t saved_step = ow->state->copies.saved_step;
@@ -223,6 +235,8 @@ void copies_opened(struct onward *ow, const struct copy_id *from)
                                         .flight = ow->state->copies.flight,
                                         .cadence = first_cadence(ow),
                                         .saved_step = is_usable ? saved_step : -1};
+    if (own_state_loan(ow))
+        recall_failures(ow);
     unread_forget(ow);
     flight_opened(ow);
     ow->state->copies.times.processor_ns = partner_processor_ns(flight_partner(ow));
@@ -246,8 +260,10 @@ static void measure_step(struct onward *ow)
 static int64_t wanted_interval(const struct onward *ow)
 {
     const struct copies *copies = &ow->state->copies;
-    int64_t interval_ns =
-        own_state_loan(ow) ? cadence_interval_ns(&copies->costs) : copies->cost_ns * COST_DIVISOR;
+    int64_t mtbf_ns =
+        copies->failures > 0 ? (clock_ns() - copies->observed_since_ns) / copies->failures : 0;
+    int64_t interval_ns = own_state_loan(ow) ? cadence_interval_ns(&copies->costs, mtbf_ns)
+                                             : copies->cost_ns * COST_DIVISOR;
     int64_t interval = interval_ns / copies->times.step_ns + 1;
     int64_t longest = own_state_longest_interval(ow, copies->times.step_ns);
     interval = interval < longest ? interval : longest;
@@ -424,10 +440,13 @@ static void write_set(struct onward *ow, struct copies_agreement *agreed)
     write_copy(ow);
     flight_begin(ow, &id, agreed->bytes);
     /* Once any worker begins the next step, a killed process must find all copies written. */
-    if (copies->cadence.is_each_step && agree(ow, agreed))
+    if (copies->cadence.is_each_step && agree(ow, agreed)) {
         copies_settle(ow, agreed);
-    else if (own_state_is_used(ow) && agree(ow, agreed)) /* The size may have changed. */
+    } else if (own_state_is_used(ow) && agree(ow, agreed)) { /* The size may have changed. */
         copies->interval = agreed->interval;
+        if (is_large(ow) && flight_is_needless(&copies->flight)) /* This frees the next file. */
+            copies_settle(ow, agreed);
+    }
     plan_next(ow);
 }
 

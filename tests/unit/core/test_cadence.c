@@ -70,7 +70,7 @@ static int64_t interval_s(int64_t standstill_ms, int64_t processor_s, int64_t tr
     const int64_t second_ns = 1000000000;
     const struct cadence_costs costs = {standstill_ms * 1000000, processor_s * second_ns,
                                         transfer_s * second_ns, idle_cores};
-    return (cadence_interval_ns(&costs) + second_ns / 2) / second_ns;
+    return (cadence_interval_ns(&costs, 0) + second_ns / 2) / second_ns;
 }
 
 START_TEST(only_the_standstill_has_one_percent)
@@ -89,6 +89,20 @@ START_TEST(busy_cores_make_the_background_a_standstill)
 }
 END_TEST
 
+START_TEST(frequent_failures_bring_more_copies)
+{
+    const int64_t second_ns = 1000000000;
+    struct cadence_costs costs = {2 * second_ns, 6 * second_ns, 0, 1};
+    ck_assert_int_eq(cadence_interval_ns(&costs, 86400 * second_ns), 200 * second_ns);
+    ck_assert_int_eq(cadence_interval_ns(&costs, 100 * second_ns), 20 * second_ns);
+    ck_assert_int_eq(cadence_interval_ns(&costs, second_ns), 12 * second_ns);
+    costs.idle_cores = 0; /* The processor's time delays the training, too. */
+    ck_assert_int_eq(cadence_interval_ns(&costs, 100 * second_ns) / second_ns, 39);
+    costs.transfer_ns = 30 * second_ns;
+    ck_assert_int_eq(cadence_interval_ns(&costs, 100 * second_ns), 60 * second_ns);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cadence");
@@ -99,6 +113,7 @@ int main(void)
     tcase_add_test(tests, zero_never_copies_each_step);
     tcase_add_test(tests, only_the_standstill_has_one_percent);
     tcase_add_test(tests, busy_cores_make_the_background_a_standstill);
+    tcase_add_test(tests, frequent_failures_bring_more_copies);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
