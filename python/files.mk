@@ -67,6 +67,7 @@ python_files = \
 	python/onward/_script/export.py \
 	python/onward/_script/files/__init__.py \
 	python/onward/_script/files/compressed.py \
+	python/onward/_script/files/foreign.py \
 	python/onward/_script/files/hdf5.py \
 	python/onward/_script/files/libfiles.py \
 	python/onward/_script/files/mapped.py \
@@ -165,8 +166,10 @@ python_files = \
 	python/onward/_variables/baseline.py \
 	python/onward/_variables/capture.py \
 	python/onward/_variables/choices.py \
+	python/onward/_variables/compiled.py \
 	python/onward/_variables/concurrency.py \
 	python/onward/_variables/fields.py \
+	python/onward/_variables/figures.py \
 	python/onward/_variables/frames.py \
 	python/onward/_variables/functions.py \
 	python/onward/_variables/kept.py \
@@ -186,6 +189,7 @@ python_files = \
 	python/onward/_variables/rows.py \
 	python/onward/_variables/rules.py \
 	python/onward/_variables/settings.py \
+	python/onward/_variables/sharing.py \
 	python/onward/_variables/shells.py \
 	python/onward/_variables/sight.py \
 	python/onward/_variables/trainer_types.py \

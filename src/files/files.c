@@ -337,6 +337,14 @@ void onward_files_vouch(int fd)
     files_unlock();
 }
 
+int onward_files_is_plain_output(int fd)
+{
+    files_lock();
+    bool is_plain = follow_is_plain_output(fd);
+    files_unlock();
+    return is_plain;
+}
+
 void onward_files_suspend(void)
 {
     files_suspended++;

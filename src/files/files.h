@@ -98,6 +98,9 @@ ONWARD_FILES_API void onward_files_mapped(int fd);
  * and opens it again after a restore. */
 ONWARD_FILES_API void onward_files_vouch(int fd);
 
+/* Returns 1 if the task has written to the descriptor's file, and neither call above is for it. */
+ONWARD_FILES_API int onward_files_is_plain_output(int fd);
+
 /* The calling thread is not followed between these two. Pairs may be nested. */
 ONWARD_FILES_API void onward_files_suspend(void);
 ONWARD_FILES_API void onward_files_resume(void);

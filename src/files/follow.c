@@ -572,6 +572,12 @@ bool follow_is_vouched(const char *path)
     return false;
 }
 
+bool follow_is_plain_output(int fd)
+{
+    return follow_path(fd) && follow_is_changed(fd) && !descriptors[fd].is_vouched &&
+           !descriptors[fd].is_mapped;
+}
+
 static bool is_other_thread(pid_t thread)
 {
     return thread > 0 && thread != syscall(SYS_gettid) &&

@@ -64,6 +64,7 @@ void follow_mapped(int fd);
 /* The caller brings the library that has this descriptor back itself. */
 void follow_vouch(int fd);
 bool follow_is_vouched(const char *path);
+bool follow_is_plain_output(int fd);
 /* An executed program ends, and may have appended through stdio. */
 void follow_claim_unseen(void);
 /* A script's first setup ends. Any later change of a file gets an entry. */

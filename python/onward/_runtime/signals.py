@@ -12,7 +12,7 @@ import threading
 import time
 from multiprocessing.process import BaseProcess
 from types import FrameType
-from typing import Callable, Optional
+from typing import Any, Callable, Optional
 
 WARNINGS = (signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2)
 _DELAY_S, _DELAY_STEPS = 5, 8  # A task that stops begins no step once both have passed.
@@ -53,6 +53,19 @@ class DeferredSignals:
             signal.raise_signal(self._number)
 
 
+class _Import:
+    """Unpickling this imports onward. The sys.path of a process that is no fork need not lead there."""
+    _CODE = """
+import importlib.util, sys
+if "onward" not in sys.modules:
+    spec = importlib.util.spec_from_file_location("onward", path)
+    spec.loader.exec_module(sys.modules.setdefault("onward", importlib.util.module_from_spec(spec)))
+"""
+
+    def __reduce__(self) -> Any:
+        return exec, (self._CODE, {"path": sys.modules["onward"].__file__})
+
+
 def shielding(start: Callable[[BaseProcess], None]) -> Callable[[BaseProcess], None]:
     """A DataLoader's process replaces any handler by a fatal one, so the warnings are blocked there."""
     @functools.wraps(start)
@@ -60,11 +73,12 @@ def shielding(start: Callable[[BaseProcess], None]) -> Callable[[BaseProcess], N
         if "run" in vars(process):
             return start(process)
         before = signal.pthread_sigmask(signal.SIG_BLOCK, WARNINGS)
-        vars(process)["run"] = functools.partial(_run_shielded, process)
+        process.__dict__ = {"_onward": _Import(), **vars(process),  # pickle keeps this order.
+                            "run": functools.partial(_run_shielded, process)}
         try:
             return start(process)
         finally:
-            del vars(process)["run"]
+            del vars(process)["run"], vars(process)["_onward"]
             signal.pthread_sigmask(signal.SIG_SETMASK, before)
     return shielded_start
 

@@ -10,7 +10,7 @@ from .._variables.capture import Capture
 from .._variables.fields import ABSENT
 from .._variables.restore import Restore
 from .._variables.sight import Sight, undisturbed
-from . import clocks
+from . import clocks, files
 from .data import generators
 from .data.iterators import Iterators
 from .place import Loop
@@ -44,7 +44,9 @@ class State:
     def __init__(self, start: Any, iterators: Iterators) -> None:
         self.baseline: Optional[Baseline] = None
         self._start, self._iterators = start, iterators
+        self._sizes: Dict[str, int] = {}  # of the files that compiled code had open at the last copy
         iterators.is_of_baseline = lambda iterator: self.baseline and self.baseline.find(iterator)
+        iterators.loaders.list_shared = lambda: self.baseline.list_shared() if self.baseline else []
 
     def _functions(self, loop: Loop) -> Dict[str, Any]:
         """A module's variables are its globals, which the baseline finds by itself."""
@@ -81,6 +83,9 @@ class State:
                  "handed": [each.handed and each.handed.items for each in loop.place.stack]}
         capture.replayed = functools.partial(self._iterators.list_replayed, loop.place.stack)
         tree = capture.run(self._scopes(functions), extra)
+        if capture.blind:
+            older_sizes, self._sizes = self._sizes, files.list_foreign()
+            capture.name_blind([each.frame for each in loop.place.stack], self._sizes, older_sizes)
         tree["pulls"] = capture.node(loop.pulls and self._iterators.describe_record(loop.pulls.records[0]))
         # The loops of a suspended generator have earlier copies, and no iterator can go back to those.
         tree["leaves_iterators"] = is_light and bool(loop.place.suspended)

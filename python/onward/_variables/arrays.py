@@ -67,7 +67,9 @@ def is_dense(array: Any) -> bool:
 
 
 def bytes_of(array: Any) -> Any:
-    """Shows a dense array's memory as a row of bytes."""
+    """Shows the memory of a dense array, or of any buffer, as a row of bytes."""
+    if not issubclass(type(array), _numpy().ndarray):
+        return _numpy().frombuffer(array, "uint8")
     return plain(array).ravel(order="K").view("uint8")
 
 

@@ -17,7 +17,7 @@ from typing import Any, Container, Deque, Dict, List, Optional, Set, Tuple
 
 import torch
 
-from . import arrays, libraries, memory, names, ownership, protocol, settings
+from . import arrays, compiled, libraries, memory, names, ownership, protocol, settings, sharing
 from .fields import ABSENT, is_flat, is_name, items_of, keys_of
 from .ownership import own_modules
 from .rules import SCALARS, Kind, goes_by_protocol, kind_of
@@ -134,6 +134,7 @@ class Baseline:
         self.checksums: Dict[int, Optional[str]] = {}  # of storages; None once one has changed
         self.roots: Dict[str, Entry] = {}
         self.small_memories: Dict[int, Any] = {}  # the first bytes of storages and arrays, until they change
+        self.shared_libraries: List[Entry] = []  # of ctypes
         self.sight = sight
         has_process = has_modules and sight.is_complete
         # nanobind reports its classes as leaks if somebody holds them as the process ends.
@@ -142,6 +143,7 @@ class Baseline:
         self._packages = set(sys.modules)
         if has_process:
             ownership.adopt_project()
+            compiled.watch_draws()
         self._queues: List[Deque[Entry]] = [collections.deque() for _ in range(3)]  # light, heavy, keyed
         for name, variables in scopes.items():
             self._add_scope(name, variables)
@@ -159,6 +161,14 @@ class Baseline:
     def has_class(self, kind: type) -> bool:
         """Whether another process has the class at its baseline. A baseline of a few objects assumes so."""
         return not self.classes or id(kind) in self.classes
+
+    @functools.cached_property
+    def _shared(self) -> List[Entry]:
+        return [each for each in self.entries if not each.is_heavy and each.kind is not Kind.ALONE
+                and sharing.is_shared(each.get())][:LONG]
+
+    def list_shared(self) -> List[Any]:
+        return [value for each in self._shared if (value := each.get()) is not ABSENT]
 
     def late_packages(self) -> Set[str]:
         """Returns the libraries that were imported since."""
@@ -252,6 +262,9 @@ class Baseline:
         elif entry.kind is Kind.OPAQUE and not goes_by_protocol(type(value)):
             items = protocol.referents(value)
         else:
+            if is_complete and issubclass(type(value), ctypes.CDLL):
+                entry.mark = compiled.fingerprint(value)
+                self.shared_libraries.append(entry)
             return
         if entry.kind in (Kind.ARRAY, Kind.OPAQUE) and not is_complete:
             return

@@ -6,16 +6,29 @@ from typing import Any, Callable, Collection, Dict, List, Optional, Tuple
 
 import torch
 
-from . import arrays, fields, memory, protocol, rules, settings
-from .baseline import SMALL_BYTES, Baseline, Entry, describe_opaque, has_members
+from . import arrays, compiled, fields, figures, memory, origins, protocol, rules, settings
+from .baseline import FIELD, SMALL_BYTES, Baseline, Entry, describe_opaque, has_members
 from .concurrency import QUEUES
 from .fields import ABSENT, is_a, items_of, keys_of
-from .nodes import KEEP, Nodes
-from .ownership import own_modules
+from .nodes import CHANGES, KEEP, Nodes
+from .ownership import is_own_file, own_modules
 from .rules import Kind
+from .sight import package_of
 
 _HIDDEN = "may change, and onward can neither see into a {kind} nor copy it"
 _OF_LIBRARY = "changes in the globals of a library, where onward does not put a {kind} back"
+_DRAWS = "draws from a generator in compiled code, which onward cannot copy"
+
+
+def _list_names(entry: Entry) -> List[str]:
+    """Returns the name of the variable or field that holds an object, and that of its library's wrapper."""
+    found = []
+    for each in (entry, entry.parent):
+        if each and package_of(each.type) == package_of(entry.type):
+            while each.parent and each.step[0] != FIELD:
+                each = each.parent
+            found.append(each.step[1])
+    return found
 
 
 class Capture(Nodes):
@@ -28,6 +41,7 @@ class Capture(Nodes):
                  frames: Optional[Dict[str, Any]] = None, left_out: Collection[int] = ()) -> None:
         super().__init__(baseline, describe_iterator, is_light, frames, left_out)
         self.constants: Dict[int, Tuple[Entry, Any, str]] = {}  # unchanged storages, with bytes and checksum
+        self.blind: List[Entry] = []  # the objects that may have changed behind a pointer
         self._occupied: List[Entry] = []
         self._small_constants: List[int] = []
 
@@ -80,9 +94,9 @@ class Capture(Nodes):
         found = {"settings": self.node(settings.changes(baseline.settings)), "modules": {},
                  "process": self._variables(settings.SCOPE, settings.objects(baseline.late_packages()))}
         self._anchor, self._scope = None, ""
-        for name, first in baseline.libraries.list_changed() if baseline.libraries and not self._is_light \
-                else ():
-            self._name(first, _OF_LIBRARY, name)
+        if not self._is_light:
+            self._name_libraries()
+            found["figures"] = self._describe_figures()
         for name, module in own_modules().items() if not self._is_light else ():
             if not baseline.find(module) and module.__name__ == name \
                     and id(module) not in self._sight.ignored:
@@ -92,6 +106,43 @@ class Capture(Nodes):
                 found["modules"][name] = [module.__file__, self._variables(name, named), {
                     key: self._fields(fields.data_of_class(each), None) for key, each in classes.items()}]
         return found
+
+    def _name_libraries(self) -> None:
+        baseline = self._baseline
+        for name, value in baseline.libraries.list_changed() if baseline.libraries else ():
+            self._name(value, _OF_LIBRARY, name)
+        compiled.watch_draws()
+        for name in compiled.list_draws():
+            self._name(None, _DRAWS, name)
+        for self._anchor in baseline.shared_libraries:
+            library = self._anchor.get()
+            if library is not ABSENT and not baseline.is_ignored(self._anchor):
+                mark = compiled.fingerprint(library)
+                if mark is None or mark != self._anchor.mark:
+                    self._name(library, _DRAWS if mark is None else CHANGES)
+        self._anchor = None
+
+    def _describe_figures(self) -> Any:
+        managers = figures.read()
+        if len(managers) > figures.MOST:
+            self._name(managers, f"has over {figures.MOST} open figures, and onward copies only the newest",
+                       figures.MODULE)
+        return self._at(FIELD, figures.MODULE, managers[-figures.MOST:])
+
+    def name_blind(self, frames: List[Any], sizes: Dict[str, int], older_sizes: Dict[str, int]) -> None:
+        """Names the blind objects for whose change there is evidence.
+
+        `frames` are those of the running loops. `sizes` has the files that compiled code keeps open.
+        """
+        called = {name for each in frames if each and is_own_file(each.f_code.co_filename)
+                  for name in origins.receivers(each.f_code.co_filename, each.f_lineno)}
+        writers = [each for each in self.blind if any(name.startswith("write") for name in dir(each.type))]
+        paths = [path for path, size in sizes.items() if writers or size != older_sizes.get(path, size)]
+        suspects = [each for each in self.blind if not called.isdisjoint(_list_names(each))]
+        why = f"may hold a part of {paths[0]}, which stays open, and onward cannot see into a {{kind}}" \
+            if paths else _HIDDEN
+        for self._anchor in suspects + ((writers or self.blind)[:1] if paths else []):
+            self._name(self._anchor.get(), why)
 
     def _guarded(self, describe: Callable[[Entry, Any], Any], entry: Entry) -> Any:
         value, self._anchor = entry.get(), entry
@@ -161,6 +212,8 @@ class Capture(Nodes):
         elif protocol.fingerprint(value, self._baseline.find) != entry.mark:
             node = self._by_place(value)
             found.update({"parts": node} if node[0] == "new" else {})
+        elif entry.kind is Kind.OPAQUE and protocol.is_blind(value, entry.mark):
+            self.blind.append(entry)
 
     def _compare(self, entry: Entry, value: Any, found: Dict[str, Any]) -> None:
         contents = entry.items

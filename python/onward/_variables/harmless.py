@@ -45,6 +45,8 @@ ROWS = (
          "pandas.Index pandas.ExtensionDtype pandas.BaseOffset",
          type(...), type(NotImplemented)),
     _row("It is an input that is decoded when it is first read.", Young.COPIED, "PIL.ImageFile"),
+    _row("It reads any part of a file, and gives the same bytes each time.", Young.KEPT,
+         "builtins.safe_open safetensors.safe_open pyarrow.ParquetReader pyarrow._RecordBatchFileReader"),
     _row("It only shows or points to another object, which is copied where a variable holds it.",
          Young.COPIED,
          "_csv.writer _csv.Writer", weakref.ref, *weakref.ProxyTypes, types.MappingProxyType,
@@ -53,6 +55,7 @@ ROWS = (
     _row("It has no state, since its numbers come from the system.", Young.COPIED, "random.SystemRandom"),
     _row("It is a cache, and gives the same results when it is empty.", Young.KEPT_OR_COPIED,
          "functools._lru_cache_wrapper"),
+    _row("It is painted anew from its figure.", Young.COPIED, "matplotlib.RendererAgg"),
     _row("It is set up once, and then only notes the options of its last call.", Young.KEPT_OR_COPIED,
          "transformers.PreTrainedTokenizerBase tokenizers.Tokenizer sentencepiece.SentencePieceProcessor "
          "tiktoken.Encoding"),
@@ -81,7 +84,8 @@ ROWS = (
          "rich.Console rich.Progress rich.Live rich.Status loguru.Logger lightning.ProgressBar "
          "pytorch_lightning.ProgressBar colorama.StreamWrapper"),
     _row("It measures this process.", Young.KEPT_OR_COPIED,
-         "psutil.Process deepspeed.SynchronizedWallClockTimer deepspeed.ThroughputTimer deepspeed.Timer"),
+         "psutil.Process deepspeed.SynchronizedWallClockTimer deepspeed.ThroughputTimer deepspeed.Timer "
+         "lightning.Profiler pytorch_lightning.Profiler"),
     _row("It profiles this process.", Young.KEPT,
          "torch.profile torch.record_function _lsprof.Profiler", torch_private.PROFILE),
     _row("It is a connection. A process at its other end is named if a variable reaches that process.",

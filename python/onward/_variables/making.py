@@ -14,7 +14,7 @@ from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 import torch
 
 from .._torch import torch_private
-from . import arrays, fields, functions, memory, names, protocol, rules
+from . import arrays, fields, functions, memory, names, protocol, rules, sharing
 from .baseline import KEYED, PLACE, Baseline, Contents, Entry
 from .fields import ABSENT, is_a, is_name, items_of, keys_of
 from .names import name_class
@@ -170,14 +170,15 @@ class Maker:
             array = self.value(node[1])
             return None if array is ABSENT else \
                 torch.from_numpy(arrays.bytes_of(array)[node[2]:node[2] + node[3]]).untyped_storage()
-        _, device, blob = node
+        tag, device, blob = node
         if blob not in self._storages:
             data = self._blob(blob)
             own = live.untyped_storage() if is_a(live, torch.Tensor) and memory.has_storage(live) else None
             if own is None or own.nbytes() != data.numel() or str(own.device) != device \
                     or own._cdata in self._baseline.checksums or own._cdata in self._claimed \
-                    or not memory.owns_its_bytes(own):
-                own = torch.empty(data.numel(), dtype=torch.uint8, device=device).untyped_storage()
+                    or not (own.is_shared() if tag == "shared" else memory.owns_its_bytes(own)):
+                new = torch.empty(data.numel(), dtype=torch.uint8, device=device)
+                own = (new.share_memory_() if tag == "shared" else new).untyped_storage()
             self._claimed.add(own._cdata)
             memory.storage_bytes(own).copy_(data)
             self._storages[blob] = own
@@ -224,7 +225,7 @@ class Maker:
     def _ndarray(self, live: Any, number: int, name: Any, dtype: Any, shape: List[int], data: List[Any],
                  nodes: Dict[str, Any], is_writable: bool) -> Any:
         if data[0] == "view":
-            owner = self.value(data[1])
+            owner = self.value(data[1], arrays.owner_of(live) if sharing.is_shared(live) else ABSENT)
             if owner is ABSENT:
                 return self._made.setdefault(number, live)
             whole = memory.storage_bytes(owner.untyped_storage()).numpy() if is_a(owner, torch.Tensor) \

@@ -14,7 +14,7 @@ from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, 
 import torch
 
 from .._torch import torch_private
-from . import arrays, fields, functions, memory, names, origins, protocol, rules
+from . import arrays, fields, functions, memory, names, origins, protocol, rules, sharing
 from .baseline import FIELD, ITEM, KEYED, LONG, PLACE, Baseline, Contents, Entry, is_heavy
 from .concurrency import QUEUES, complaint_row
 from .fields import ABSENT, is_a, is_flat, is_name, items_of, keys_of
@@ -404,7 +404,8 @@ class Nodes:
             return ["global", name]
         has_protocol = protocol.has_own_protocol(kind)
         # The fields of an object with a finalizer may only be the numbers of what it owns.
-        is_owner = hasattr(kind, "__del__") and not has_protocol or kind is torch_private.SCRIPT_MODULE
+        is_owner = hasattr(kind, "__del__") and not has_protocol or kind is torch_private.SCRIPT_MODULE \
+            or rules.inherits(kind, "SharedMemory")
         if is_owner and not (self._has_precedent(value) or self._is_made_again()):
             return self._name(value, _LATE)
         found = self._new(value, self._describe_object)
@@ -515,8 +516,9 @@ class Nodes:
                 return ["of array", self._inner(array), span[0] - arrays.address(array), size]
         if tensor.numel() and not size or not self._fits(size, storage.device):
             return None
+        tag = "shared" if self._is_complete and sharing.is_shared(tensor) else "new"
         return self.storages.setdefault(
-            storage._cdata, ["new", str(storage.device), self._blob(memory.storage_bytes(storage))])
+            storage._cdata, [tag, str(storage.device), self._blob(memory.storage_bytes(storage))])
 
     def _view(self, tensor: Any) -> Any:
         if not memory.has_storage(tensor):
@@ -545,7 +547,7 @@ class Nodes:
         return self._new(array, lambda _: self._describe_array(array, owner))
 
     def _owner(self, array: Any) -> Any:
-        """Returns another array or a tensor in whose memory the array lies, or None."""
+        """Returns another array, a tensor or a shared buffer in whose memory the array lies, or None."""
         begin, end = arrays.bounds(array)
         owner = self._old_arrays.find(begin, end)
         if owner is not None:
@@ -556,6 +558,8 @@ class Nodes:
         if is_a(owner, torch.Tensor):
             is_known = not self._is_light or owner.untyped_storage().nbytes() <= _BLOB_BYTES
             return owner if is_known or owner.untyped_storage()._cdata in self.storages else None
+        if self._sight.kind(owner) is Kind.CALLS and sharing.is_shared(owner):
+            return owner
         is_array = rules.kind_of(type(owner)) is Kind.ARRAY
         return owner if is_array and owner is not array and arrays.is_dense(owner) \
             and not (self._is_light and owner.nbytes > _BLOB_BYTES) else None
@@ -568,7 +572,8 @@ class Nodes:
         if plain.dtype.hasobject:
             data: List[Any] = ["objects", self._list(arrays.objects_in(plain))]
         elif owner is not None:
-            begin = owner.untyped_storage().data_ptr() if is_a(owner, torch.Tensor) else arrays.address(owner)
+            begin = owner.untyped_storage().data_ptr() if is_a(owner, torch.Tensor) \
+                else arrays.address(arrays.bytes_of(owner))
             data = ["view", self._inner(owner), arrays.address(plain) - begin, list(plain.strides)]
         else:
             is_transposed = plain.flags.f_contiguous and not plain.flags.c_contiguous

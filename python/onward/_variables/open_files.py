@@ -177,7 +177,10 @@ def _make_mapping(_: Any, state: Any) -> Any:
 
 
 def _fits_mapping(mapping: Any, state: Any) -> bool:
-    return not state or (getattr(mapping, "onward_origin", None), len(mapping)) == tuple(state[:2])
+    """A segment of shared memory may have another name in each start."""
+    origin = getattr(mapping, "onward_origin", None)
+    return not state or len(mapping) == state[1] and (origin == state[0] or all(
+        each and each[0].startswith("/dev/shm/psm_") for each in (origin, state[0])))
 
 
 def _locate_array(array: Any) -> Any:

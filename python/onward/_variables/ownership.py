@@ -4,6 +4,7 @@ import functools
 import glob
 import json
 import os
+import re
 import sys
 import sysconfig
 import urllib.parse
@@ -61,3 +62,17 @@ def adopt_project() -> None:
     """Counts the user's installed project as own modules, and also the package of a `-m` script."""
     package = getattr(sys.modules["__main__"], "__package__", None) or ""
     _project.update({package.partition(".")[0], *_installed_from_here()} - {"", "onward", "torch"})
+
+
+@functools.lru_cache(maxsize=None)
+def _read_imports(path: str) -> Set[str]:
+    with contextlib.suppress(OSError), open(path, errors="replace") as file:
+        return {name for lists in re.findall(r"^[ \t]*(?:from +(\w+)|import +(.*))", file.read(), re.M)
+                for name in re.findall(r"(?:^|,) *(\w+)", "".join(lists))}
+    return set()
+
+
+def imported_packages() -> Set[str]:
+    """Returns the packages that the user's own modules import by themselves."""
+    return {name for module in own_modules().values()
+            for name in _read_imports(str(vars(module).get("__file__")))}

@@ -27,10 +27,11 @@ import torch
 
 from .._torch import torch_private
 from . import fields, generator_calls, names
+from .ownership import is_own_file
 from .rows import cached, find_row
 from .rules import SCALARS, Kind, goes_by_protocol, inherits, kind_of
 
-_FEW = 64
+_FEW, _HEAP_TYPE = 64, 1 << 9
 _CLIENTS = ("aim", "clearml", "comet_ml", "loguru", "mlflow", "neptune", "swanlab", "tensorboard", "wandb")
 _PROTOCOL = 4  # With 5, some libraries hand out buffers that only pickle itself can use.
 
@@ -290,6 +291,20 @@ def fingerprint(value: Any, is_watched: Callable[[Any], Any]) -> Optional[Any]:
         return _Digest(value, is_watched).sum
     except Exception:  # An object of pybind11 is only a pointer to its state.
         return None if inherits(kind, "pybind11_object") else _glance(value)
+
+
+def is_blind(value: Any, mark: Any) -> bool:
+    """Whether the fingerprint `mark` shows only the bytes of a library's object, and these may be a pointer.
+
+    The objects of Python's own modules have their state within those bytes.
+    """
+    if type(mark) is not tuple or type(mark[0]) is not bytes:
+        return False
+    home = str(type(value).__module__).partition(".")[0]
+    if home == "builtins":  # Classes of Rust say so, too. Unlike Python's own, they lie on the heap.
+        return bool(type(value).__flags__ & _HEAP_TYPE)
+    path = getattr(sys.modules.get(home), "__file__", None) or "<"
+    return home not in ("torch", "numpy") and ("-packages/" in path or is_own_file(path))
 
 
 def had_begun(mark: Any) -> bool:

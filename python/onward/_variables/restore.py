@@ -3,13 +3,14 @@
 For a script a restore may import modules, make functions and call __setstate__. For a trainer it does not.
 """
 import importlib.util
+import itertools
 import os
 import sys
 from typing import Any, Dict, List
 
 import torch
 
-from . import arrays, fields, memory, names, protocol, rules, settings
+from . import arrays, fields, figures, memory, names, protocol, rules, settings
 from .baseline import Entry, has_members
 from .fields import ABSENT, is_a, is_name, items_of
 from .making import Maker, Mismatch, resolve
@@ -116,6 +117,9 @@ class Restore(Maker):
             first = baseline.roots.get(settings.SCOPE)
             settings.reset_loggers({*tree["process"], *(first and first.fields.keys or ())},
                                    baseline.late_packages())
+        if "figures" in tree:
+            figures.write(self.value(tree["figures"]))
+            figures.link_transforms(itertools.chain(self._made.values(), map(Entry.get, baseline.entries)))
         while self._unfinished:
             self._unfinished.pop(0)()
 

@@ -1,10 +1,13 @@
 """The state of a process that no variable holds: its settings, its loggers and PyTorch's global hooks."""
 import contextlib
+import ctypes
 import functools
 import gc
+import importlib
 import logging
 import operator
 import os
+import struct
 import sys
 from typing import Any, Callable, Container, Dict, Iterator, NamedTuple
 
@@ -57,6 +60,21 @@ def _numpy() -> Any:
     return sys.modules["numpy"]
 
 
+def _of_numba(name: str) -> Setting:
+    """numba's call for a generator's state leaves out the spare normal number, so this takes the bytes."""
+    def show(helper: Any) -> Any:
+        address = getattr(helper, f"rnd_get_{name}_state_ptr")()
+        return (ctypes.c_char * struct.calcsize("i624Iid")).from_address(address)
+
+    return Setting(lambda: show(sys.modules["numba._helperlib"]).raw,
+                   lambda data: setattr(show(importlib.import_module("numba._helperlib")), "raw", data))
+
+
+def _get_style() -> Dict[str, Any]:
+    return {name: each for name, each in dict.items(sys.modules["matplotlib"].rcParams) if name != "backend"}
+
+
+GENERATORS = {f"numba {name} generator": _of_numba(name) for name in ("np", "py")}
 # A setting comes before those that it changes along with itself.
 ROWS: Dict[str, Setting] = {
     "sys.path": Setting(lambda: [str(each) for each in sys.path], _put_path),
@@ -70,6 +88,9 @@ ROWS: Dict[str, Setting] = {
     "numpy printing": Setting(
         lambda: {name: each for name, each in _numpy().get_printoptions().items() if name != "override_repr"},
         lambda options: _numpy().set_printoptions(**options)),
+    **GENERATORS,
+    "matplotlib style": Setting(
+        _get_style, lambda style: dict.update(importlib.import_module("matplotlib").rcParams, style)),
     "grad mode": Setting(torch.is_grad_enabled, torch.set_grad_enabled),
     "default dtype": Setting(torch.get_default_dtype, torch.set_default_dtype),
     "default device": Setting(torch_private.default_device, lambda device: torch.set_default_device(device)),

@@ -6,6 +6,7 @@ from typing import Any, Dict, Optional
 import torch
 
 from .._torch import torch_private
+from .fields import ABSENT
 from .rows import Shell, cached, find_row
 
 _OF_THREADS = frozenset((*vars(threading.Thread()), "_handle", "_os_thread_handle"))
@@ -41,6 +42,7 @@ _ROWS: Dict[Any, Shell] = {
                           lambda kind, name: logging.getLogger(name) if name == "root"
                           or kind is logging.getLoggerClass() else kind(name), is_named=True),
     logging.Handler: Shell(("lock",), finish=_finish_handler),
+    "multiprocessing.SharedMemory": Shell(("_name", "_fd", "_buf"), make=lambda *_: ABSENT),
     threading.Thread: Shell(_OF_THREADS, _seed_thread, _make_thread),
     torch.optim.Optimizer: Shell(make=lambda kind, _: torch_private.make_bare_optimizer(kind)),
     torch.nn.parallel.DistributedDataParallel: Shell(

@@ -17,6 +17,7 @@ EXTRA_DIST += tests/mpi/lib/room.sh tests/mpi/torchrun/large.py tests/mpi/torchr
 	tests/script/shapes_devices.py tests/script/test_devices.py
 EXTRA_DIST += tests/mpi/lib/torchrun.sh tests/mpi/torchrun/held_orders.c tests/mpi/torchrun/train.py \
 	tests/script/shapes_sweeps.py tests/script/test_sweeps.py tests/script/site-packages/sweeper.py \
+	tests/script/shapes_workers.py tests/script/test_workers.py tests/script/test_libraries.py \
 	tests/script/shapes_loops.py tests/script/test_loops.py tests/script/composer.py tests/script/test_generated.py \
 	tests/script/shapes_check.py tests/script/test_check.py \
 	tests/script/conftest.py tests/script/shapes.py tests/script/test_entry.py \

@@ -79,7 +79,8 @@ class Iterators:
         self.step = 0
         self.met: List[Any] = [0, {}]  # a step, and its newest ordinal for each name. This is state.
         self.loaders = Loaders(self._fetch, self._open, note_batch, note_indices, name_unsaved)
-        self.threads = Threads(lambda line, get: self.pull([self._record(line)], get, False), show_life)
+        self.threads = Threads(lambda line, get: self.pull([self._record(line)], get, False), show_life,
+                               lambda: self.loaders.settle(show_life))
         self.pending: List[Callable[[], Any]] = []  # to call once the variables are loaded
         self.is_of_baseline: Callable[[Any], Any] = lambda _: None
         self._records: Dict[int, Record] = {}
@@ -236,7 +237,8 @@ class Iterators:
         self._has_opened = True
         if iterator is not source and kind_of(type(iterator)) is Kind.ITERATOR:
             record = self._find(iterator)
-            if is_plain_loader or not record or record.count == 0:  # Otherwise all epochs share it.
+            is_reset = is_plain_loader or is_loader_iterator(iterator) and iterator._num_yielded == 0
+            if is_reset or not record or record.count == 0:  # Otherwise all epochs share it.
                 record = self._add(iterator, source)
                 record.opening, record.is_plain_loader = (states, epochs), is_plain_loader
                 if is_loader_iterator(iterator) and isinstance(source, DataLoader):
@@ -293,6 +295,7 @@ class Iterators:
         return {"count": record.count, "notes": list(record.notes.items()), "stream": stream,
                 "epochs": list(record.epochs.items()), "trains": record.trains,
                 "teams": [team and team.describe(each) for each, team in _list_teams(record)],
+                "shared": self.loaders.read_shared() if any(dict(_list_teams(record)).values()) else [],
                 "ahead": ahead if record.is_indexed or stream else None, "has_ended": record.has_ended,
                 "bare_stream": [record.origin.state_dict()] if is_bare else []}
 
@@ -402,13 +405,17 @@ class Iterators:
         """Brings a nested iterator to where its present outer one has found it."""
         records, count = self._records_of(iterator), saved.get("count_before_outer", 0)
         if records[0].count < count and not saved["has_ended"]:
-            self._advance(iterator, records, {**saved, "count": count, "stream": [], "teams": [],
-                                              "ahead": None if saved["stream"] else saved["ahead"]})
+            self._advance(iterator, records, {
+                **saved, "count": count, "stream": [], "teams": [], "shared": [],
+                "ahead": None if saved["stream"] else saved["ahead"]})
 
     def _resume_workers(self, record: Record, saved: Dict[str, Any]) -> None:
         for (iterator, team), described in zip(_list_teams(record), saved.get("teams", ())):
-            if team and described and (self.loaders.stand_ins is not None or iterator._persistent_workers):
-                team.resume(iterator, described, saved["has_ended"] and record.get() is iterator)
+            has_ended = saved["has_ended"] and record.get() is iterator
+            # A careful start has loaded each batch, and loading some again would repeat their writes.
+            if team and described and (self.loaders.stand_ins is not None
+                                       or iterator._persistent_workers and (has_ended or not team.writes)):
+                team.resume(iterator, described, has_ended)
         self.loaders.release_workers()
 
     def skip(self, loop: Any, saved: Optional[Dict[str, Any]], turn: int) -> None:
@@ -447,9 +454,10 @@ class Iterators:
                     each.count = each.fetches[id(loader._dataset)] = loader._num_yielded
             for each in records:
                 each.fetches = dict.fromkeys(each.fetches, each.count + ahead)
+            self.loaders.write_shared(saved.get("shared", ()))
             if saved["stream"]:
-                self.pending.append(lambda: self.loaders.resume_stream(record.loader(), saved["stream"][0]))
-                if ahead > 0:
+                self.pending.append(lambda: self.loaders.resume_stream(record.loader(), *saved["stream"]))
+                if ahead > 0 or loaders.team_of(record.loader()):
                     self.pending.pop()()
         if ahead is not None:
             self._resume_workers(record, saved)

@@ -16,9 +16,10 @@ import torch
 from torch.utils.data import DataLoader, IterableDataset, dataloader
 
 from ..._ranks.imports import after_import
+from ..._variables import sharing
 from ..._variables.fields import own_dictionary
 from .. import place
-from .teams import MOST_AHEAD, StreamTeam, Team
+from .teams import MOST_AHEAD, StreamTeam, Team, is_stateful
 
 _MOST_REFERENCES = _MOST_SAMPLERS = 8
 _LOADER, _TEAM = "_onward_loader", "_onward_team"
@@ -58,17 +59,27 @@ def loader_of(iterator: Any) -> Any:
     return vars(iterator).get(_LOADER, lambda: None)()
 
 
+def _reads_again(iterator: Any) -> bool:
+    """Whether a stateful iterator's workers have no state, so that torchdata would load all their batches."""
+    states = iterator._snapshot.get("_worker_snapshots", {}).values()
+    return not iterator._snapshot_interval or not any(
+        each["dataset_state"] is not None or each["fetcher_state"]["dataset_iter_state"] is not None
+        for each in states)
+
+
 def stream_of(iterator: Any) -> Any:
     """Returns the object whose state_dict() has the iterator's position, or None."""
-    if hasattr(iterator, "state_dict"):
-        return None if _loses_buffer(iterator._dataset) else loader_of(iterator)
+    if is_stateful(iterator):
+        is_left_to_team = team_of(iterator) and (is_indexed(iterator) or _reads_again(iterator))
+        return None if is_left_to_team or _loses_buffer(iterator._dataset) else loader_of(iterator)
     is_stream = isinstance(iterator._dataset, IterableDataset) and iterator._num_workers == 0
     return iterator._dataset if is_stream and has_state(iterator._dataset) else None
 
 
 def is_indexed(iterator: Any) -> bool:
     """fastai's loader is a stream, although it is no IterableDataset."""
-    return iterator._dataset_kind == dataloader._DatasetKind.Map and not hasattr(iterator, "state_dict")
+    return iterator._dataset_kind == dataloader._DatasetKind.Map \
+        and (not is_stateful(iterator) or team_of(iterator) is not None)
 
 
 def team_of(iterator: Any) -> Optional[Team]:
@@ -106,13 +117,16 @@ class Loaders:
         self.stand_ins: Optional[Dict[int, Any]] = None  # by the dataset's id, while a start is on its way
         self.to_skip = 0  # how many more items are taken with stand-ins
         self.has_workers = False
+        self.list_shared: Callable[[], List[Any]] = list  # the script's objects in shared memory
         self._take, self._opened, self._note_batch = take, opened, note_batch
         self._name_unsaved = name_unsaved
         self._skipping_teams: Set[Team] = set()
         self._passing: Any = None  # the iterator without processes that is being skipped
         self._stand_in: Any = None  # and what it hands out
+        self._restarting: Any = None  # torchdata takes batches from this iterator, up to a loaded state
         self._references: Dict[int, int] = {}
         self._states: Any = weakref.WeakKeyDictionary()
+        self._with_teams: Any = weakref.WeakSet()  # iterators
         base = dataloader._BaseDataLoaderIter
         self._plain_next, plain_index = base.__next__, base._next_index
 
@@ -127,7 +141,7 @@ class Loaders:
                 next(iterator._sampler_iter)
                 iterator._num_yielded += 1
                 return self._stand_in
-            if not place.is_on():
+            if not place.is_on() or iterator is self._restarting:
                 return self._plain_next(iterator)
             return self._take(iterator, lambda: self._fetch(iterator))
 
@@ -135,27 +149,32 @@ class Loaders:
         self._hook_opening(DataLoader)
         self._hook_opening(DataLoader, "_get_iterator")
         self._hook_workers(dataloader._MultiProcessingDataLoaderIter)
-        after_import(
-            "torchdata.stateful_dataloader", lambda module: self._hook_opening(module.StatefulDataLoader)
-        )
+        after_import("torchdata.stateful_dataloader.stateful_dataloader", self._hook_torchdata)
+
+    def _hook_torchdata(self, module: Any) -> None:
+        self._hook_opening(module.StatefulDataLoader)
+        kind = getattr(module, "_StatefulMultiProcessingDataLoaderIter", None)
+        if hasattr(kind, "_update_worker_snapshot"):
+            self._hook_workers(kind)
 
     def _hook_workers(self, kind: Any) -> None:
         plain_reset, plain_get = kind._reset, kind._get_data
 
-        def reset(iterator: Any, loader: Any, first_iter: bool = False) -> None:
-            self.has_workers = True
-            if first_iter and place.is_on() and (is_indexed(iterator) or iterator._persistent_workers) \
-                    and Team.can_follow(iterator):
-                make = Team if is_indexed(iterator) else StreamTeam
-                vars(iterator)[_TEAM] = make(iterator, self._name_unsaved)
-            if team := team_of(iterator):
-                team.begin_epoch()
-            plain_reset(iterator, loader, first_iter)
+        def reset(iterator: Any, loader: Any, first_iter: bool = False, **options: Any) -> None:
+            self.has_workers, team = True, team_of(iterator)
+            if first_iter and isinstance(team, StreamTeam):
+                team.adopt(iterator)
+            elif first_iter and place.is_on() and getattr(iterator, "_in_order", True):
+                make = Team if iterator._dataset_kind == dataloader._DatasetKind.Map else StreamTeam
+                team = vars(iterator)[_TEAM] = make(iterator, self._name_unsaved)
+                self._with_teams.add(iterator)
+            if team:
+                team.begin_epoch(iterator)
+            plain_reset(iterator, loader, first_iter, **options)
 
         def get_data(iterator: Any) -> Any:
             team = team_of(iterator)
-            return team.receive(iterator._rcvd_idx, lambda: plain_get(iterator)) if team else \
-                plain_get(iterator)
+            return team.receive(iterator, lambda: plain_get(iterator)) if team else plain_get(iterator)
 
         kind._reset, kind._get_data = reset, get_data
 
@@ -197,8 +216,10 @@ class Loaders:
             iterator._num_yielded += 1
             return self.stand_ins[key]
         if iterator in self._states:
-            self._states[iterator].append(copy.deepcopy(stream_of(iterator).state_dict()))
+            self._states[iterator].append(self.stream_state(iterator, 0))
         batch = self._plain_next(iterator)
+        if isinstance(team := team_of(iterator), StreamTeam):
+            team.note_batch(iterator)
         if self.stand_ins is not None:
             self.stand_ins.setdefault(key, batch)
         self._note_batch(batch, iterator)
@@ -231,20 +252,53 @@ class Loaders:
         while self._skipping_teams:
             self._skipping_teams.pop().release()
 
+    def settle(self, show_life: Callable[[], None]) -> None:
+        for iterator in list(self._with_teams):
+            vars(iterator)[_TEAM].settle(iterator, show_life)
+
+    def read_shared(self) -> List[Any]:
+        """Workers load ahead before a restore has loaded the variables, so they need these bytes earlier."""
+        return [(each, bytes(view)) for each in self.list_shared() if (view := sharing.small_bytes(each))]
+
+    @staticmethod
+    def write_shared(saved: List[Any]) -> None:
+        for each, data in saved:
+            view = sharing.small_bytes(each) if data and sharing.is_shared(each) else None
+            if view and len(view) == len(data):
+                view[:] = data
+
     def remember_states(self, iterator: Any) -> None:
         """A wrapper loads ahead, so a copy needs the stream's state from some batches ago."""
         self._states.setdefault(iterator, collections.deque(maxlen=MOST_AHEAD))
 
     def stream_state(self, iterator: Any, ahead: int) -> List[Any]:
-        """Returns a list with the state before the last `ahead` batches, or an empty one."""
+        """Returns the arguments of resume_stream() from before the last `ahead` batches, or nothing."""
         states: Deque[Any] = self._states.get(iterator, ())
-        if ahead == 0:
-            return [copy.deepcopy(stream_of(iterator).state_dict())]
-        return [states[-ahead]] if len(states) >= ahead else []
-
-    def resume_stream(self, iterator: Any, state: Any) -> None:
+        if ahead > 0:
+            return states[-ahead] if len(states) >= ahead else []
         stream = stream_of(iterator)
+        return [] if stream is None else \
+            [copy.deepcopy(stream.state_dict()), *getattr(team_of(iterator), "draws", ())]
+
+    def _restart_workers(self, iterator: Any, loader: Any) -> None:
+        """The iterator stays the same object, since the script and the records hold it."""
+        state, loader.next_iter_state, loader._iterator = loader.next_iter_state, None, iterator
+        iterator._shutdown_workers()
+        self._restarting = iterator
+        try:
+            type(iterator).__init__(iterator, loader, state)
+        finally:
+            self._restarting = None
+
+    def resume_stream(self, iterator: Any, state: Any, *draws: Any) -> None:
+        if is_indexed(iterator):  # A copy of release 0.6 has its state, but skipping has moved it already.
+            return
+        stream = loader_of(iterator) if is_stateful(iterator) else iterator._dataset
         stream.load_state_dict(state)
+        if isinstance(team := team_of(iterator), StreamTeam):
+            team.draws[:len(draws)] = draws
+            self._restart_workers(iterator, stream)
+            return
         if stream is not iterator._dataset:
             iterator._next_data = functools.partial(self._plain_next, iter(stream))
             return

@@ -49,8 +49,9 @@ def _find_wait(frames: List[Any]) -> Optional[str]:
 class Threads:
     """`pull(queue, get)` has to call get(), for an item that a producer has made."""
 
-    def __init__(self, pull: Callable[[Any, Callable[[], Any]], Any], show_life: Callable[[], None]) -> None:
-        self._show_life = show_life
+    def __init__(self, pull: Callable[[Any, Callable[[], Any]], Any], show_life: Callable[[], None],
+                 settle_workers: Callable[[], None]) -> None:
+        self._show_life, self._settle_workers = show_life, settle_workers
         self._futures: Any = weakref.WeakSet()
         self._of_setup: Any = weakref.WeakSet()
         self._busy_since_s: Any = weakref.WeakKeyDictionary()  # of the threads and futures
@@ -131,6 +132,7 @@ class Threads:
 
         Without `has_jobs` it waits only for the threads of the setup.
         """
+        self._settle_workers()
         for _ in range(round(2 * _JOB_S / _LOOK_S)):
             busy = {each: name for each, name in self._list_busy().items()
                     if has_jobs or each in self._of_setup}

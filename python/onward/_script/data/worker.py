@@ -1,19 +1,23 @@
 """Runs in a loading process: sends snapshots of its random numbers and its dataset, and loads one.
 
 teams.py is the rank's side, and has the words. Unpickling an Order puts this file's code in place.
+
+Shared memory belongs to the rank's state. No snapshot has it, since loading one would change it for all.
 """
 import contextlib
 import json
+import pickle
 import sys
 import time
-from typing import Any, List, NamedTuple, Optional, Tuple
+from typing import Any, Dict, List, NamedTuple, Optional, Tuple
 
 import torch
 from torch.utils.data import _utils
 
+from ..._variables import compiled, settings, sharing
 from ..._variables.baseline import Baseline
 from ..._variables.capture import Capture
-from ..._variables.memory import as_buffer
+from ..._variables.memory import as_buffer, count_changes
 from ..._variables.ownership import own_modules
 from ..._variables.restore import Restore
 from ..._variables.rules import Kind
@@ -23,25 +27,40 @@ from . import generators
 NEWS = -2  # in place of a batch's number, for a message to the rank
 _LEAST_GAP_S, _SNAPSHOT_SHARE = 0.5, 0.01  # of a worker's time
 _CONSTANT_BYTES, _MOST_BYTES = 1 << 20, 1 << 28
+_MOST_WATCHED = 64
 
 
 class Order(NamedTuple):
-    """Takes the place of the indices in a worker's first order, and in the first one after a restore."""
+    """Takes the place of the indices at both ends of a worker's epoch, and after a restore."""
     indices: Any
     resume: Optional[Tuple[Optional[bytes], List[Any]]]  # a snapshot or the beginning, and indices to load
+    draws: Optional[bytes]
 
     def __reduce__(self) -> Any:
         return _receive, tuple(self)
 
 
 class Reply:
-    """`snapshot` is from behind the batch, or with `is_beginning` from before it."""
+    """`snapshot` is from behind the batch, and `beginning` from before the worker's first."""
 
-    def __init__(self, batch: Any, snapshot: bytes, is_beginning: bool) -> None:
-        self.batch, self.snapshot, self.is_beginning = batch, snapshot, is_beginning
+    def __init__(self, batch: Any, snapshot: Optional[bytes], beginning: Optional[bytes]) -> None:
+        self.batch, self.snapshot, self.beginning = batch, snapshot, beginning
 
     def pin_memory(self) -> "Reply":
-        return Reply(_utils.pin_memory.pin_memory(self.batch), self.snapshot, self.is_beginning)
+        return Reply(_utils.pin_memory.pin_memory(self.batch), self.snapshot, self.beginning)
+
+
+class News:
+    """The topics and their parts:
+
+        writes                  The worker has changed shared memory.
+        misses [TEXT]           A new start could not repeat the worker's batches.
+        snapshot BYTES          from the end of a stream
+        draws NUMBER BYTES      the states of the generators behind that batch of a stateful stream
+    """
+
+    def __init__(self, worker: int, topic: str, *parts: Any) -> None:
+        self.worker, self.topic, self.parts = worker, topic, parts
 
 
 class _WorkerSight(Sight):
@@ -50,29 +69,68 @@ class _WorkerSight(Sight):
 
     def kind(self, value: Any, is_new: bool = False) -> Kind:
         kind = super().kind(value, is_new)
+        if kind is Kind.CALLS and sharing.is_shared(value):
+            return Kind.ALONE
         if kind not in (Kind.TENSOR, Kind.ARRAY) or is_new:
             return kind
         is_shared = value.is_cuda or value.is_shared() if kind is Kind.TENSOR else not value.flags.owndata
         return Kind.ALONE if is_shared or value.nbytes > _CONSTANT_BYTES else kind
 
 
+def _is_root(value: Any) -> bool:
+    return generators.is_generator(value) or sharing.is_shared(value) \
+        or type(value).__module__ in ("multiprocessing.sharedctypes", "multiprocessing.shared_memory")
+
+
+def _read_loop() -> Dict[str, Any]:
+    """Returns the variables of PyTorch's loop in a worker."""
+    frame: Any = sys._getframe()
+    while "data_queue" not in frame.f_code.co_varnames:
+        frame = frame.f_back
+    return dict(frame.f_locals)
+
+
+def _read_draws() -> bytes:
+    (device, state), *others = generators.read(generators.on_host())
+    return pickle.dumps([(device, as_bytes(state)), *others], 4)
+
+
+def _write_draws(draws: bytes) -> None:
+    (device, state), *others = pickle.loads(draws)
+    generators.write(generators.on_host(), [(device, as_tensor(state)), *others])
+
+
 class _Worker:
     def __init__(self, fetcher: Any) -> None:
+        loop = _read_loop()
+        self._number, self._replies = loop["worker_id"], loop["data_queue"]
+        self._is_persistent, self._is_stateful = loop["persistent_workers"], "snapshot" in loop
+        compiled.watch_draws()
+        self._hidden_draws = compiled.list_draws()
         roots = {f"{module}.{name}": value for module, each in own_modules().items()
-                 for name, value in list(vars(each).items()) if generators.is_generator(value)}
+                 for name, value in list(vars(each).items()) if _is_root(value)}
         roots.update(dataset=fetcher.dataset, collate=fetcher.collate_fn)
         self._baseline = Baseline({}, _WorkerSight(), has_modules=False)
         with contextlib.suppress(Exception), undisturbed():  # The check finds out if the dataset mattered.
             self._baseline = Baseline({"data": roots}, _WorkerSight(), has_modules=False)
-        self.is_in_epoch = False
-        self._beginning = self._unsent = self.take_snapshot()
+        self._shared = [each.get() for each in self._baseline.entries
+                        if each.kind is Kind.ALONE and sharing.is_shared(each.get())][:_MOST_WATCHED]
+        self._is_in_epoch = self._writes = False
+        self._told_draws = b""
+        has_snapshots = self._is_persistent or not hasattr(fetcher, "dataset_iter")
+        self._beginning = self._unsent = self._take_snapshot() if has_snapshots else None
 
-    def take_snapshot(self) -> Optional[bytes]:
+    def _tell(self, topic: str, *parts: Any) -> None:
+        self._replies.put((NEWS, News(self._number, topic, *parts)))
+
+    def _take_snapshot(self) -> Optional[bytes]:
         """Without a snapshot, a new start loads all batches since the one before."""
         begin_s, snapshot = time.monotonic(), None
         with contextlib.suppress(Exception), undisturbed():
             capture = Capture(self._baseline, lambda _: None, False)
             tree = capture.run({}, generators.read(generators.on_host()))
+            tree["compiled"] = capture.node({name: row.get() for name, row in settings.GENERATORS.items()
+                                             if "numba" in sys.modules})
             sizes = list(map(len, capture.blobs))
             if not capture.uncopyable and sum(sizes) <= _MOST_BYTES:
                 text = json.dumps([tree, sizes]).encode()
@@ -81,11 +139,7 @@ class _Worker:
         self._due_s = time.monotonic() + max(_LEAST_GAP_S, (time.monotonic() - begin_s) / _SNAPSHOT_SHARE)
         return snapshot
 
-    def has_drawn(self) -> bool:
-        """Whether a stream has drawn random numbers since a snapshot, in an epoch that was broken off."""
-        return self.is_in_epoch and self._draws != generators.checksum()
-
-    def load(self, snapshot: Optional[bytes]) -> None:
+    def _load(self, snapshot: Optional[bytes]) -> None:
         text, _, data = (snapshot or self._beginning or b"").partition(b"\0")
         if not text:
             return
@@ -96,13 +150,60 @@ class _Worker:
             restore.load_memories(is_strict=False)
             restore.load_objects({})
             generators.write(generators.on_host(), restore.value(tree["extra"]))
+            for name, state in (restore.value(tree.get("compiled")) or {}).items():
+                settings.GENERATORS[name].put(state)
 
-    def reply(self, batch: Any) -> Any:
-        if self._unsent:
-            reply, self._unsent = Reply(batch, self._unsent, True), None
-            return reply
-        snapshot = self.take_snapshot() if time.monotonic() >= self._due_s else None
-        return Reply(batch, snapshot, False) if snapshot else batch
+    def obey(self, fetcher: Any, order: Order) -> None:
+        is_stream = hasattr(fetcher, "dataset_iter")
+        if order.resume:
+            self._load(order.resume[0])
+            for indices in order.resume[1]:
+                self._load_batch(fetcher, indices)
+            if is_stream:
+                fetcher.dataset_iter = iter(fetcher.dataset)
+        elif self._is_in_epoch and self._draws != generators.checksum():  # The epoch was broken off.
+            self._tell("misses")
+        if order.draws:
+            _write_draws(order.draws)
+        if self._shared and self._is_persistent:  # In another epoch, the same indices may give another batch.
+            self._due_s = 0.0
+        self._told_draws = b""
+
+    def _glance(self) -> List[Any]:
+        return [count_changes(each) if isinstance(each, torch.Tensor) else
+                bytes(sharing.small_bytes(each) or b"") for each in self._shared if not self._writes]
+
+    def _load_batch(self, fetcher: Any, indices: Any) -> Any:
+        before = self._glance()
+        batch = _PLAIN_FETCHES[_base_of(fetcher)](fetcher, indices)
+        if before != self._glance():
+            self._writes = True
+            self._tell("writes")
+        if not self._hidden_draws and (found := compiled.list_draws()):
+            self._hidden_draws = found
+            self._tell("misses", f"the random numbers of {found[0]}: give it a seed for each sample")
+        return batch
+
+    def fetch_indexed(self, fetcher: Any, indices: Any) -> Any:
+        batch = self._load_batch(fetcher, indices)
+        snapshot = self._take_snapshot() if time.monotonic() >= self._due_s else None
+        beginning, self._unsent = self._unsent, None
+        return Reply(batch, snapshot, beginning) if snapshot or beginning else batch
+
+    def fetch_streamed(self, fetcher: Any, indices: Any) -> Any:
+        self._is_in_epoch = self._is_persistent
+        try:
+            return self._load_batch(fetcher, indices)
+        except StopIteration:
+            self._is_in_epoch = False
+            if self._is_persistent:
+                snapshot = self._take_snapshot()
+                self._tell("snapshot", snapshot) if snapshot else self._tell("misses")
+            raise
+        finally:
+            if self._is_stateful and (draws := _read_draws()) != self._told_draws:
+                self._told_draws = draws
+                self._tell("draws", _read_loop()["idx"], draws)
 
 
 def as_bytes(data: Any) -> bytes:
@@ -118,36 +219,20 @@ _PLAIN_FETCHES = {kind: kind.fetch
 _worker: Optional[_Worker] = None  # It outlives the fetcher, which is made anew for each epoch.
 
 
+def _base_of(fetcher: Any) -> Any:
+    return next(each for each in _PLAIN_FETCHES if isinstance(fetcher, each))
+
+
 def _fetch(fetcher: Any, order: Any) -> Any:
     global _worker
-    plain, is_stream = _PLAIN_FETCHES[type(fetcher)], hasattr(fetcher, "dataset_iter")
     if type(order) is Order:
         fetcher.is_ordered, _worker = True, _worker or _Worker(fetcher)
-        if order.resume:
-            _worker.load(order.resume[0])
-            for indices in order.resume[1]:
-                plain(fetcher, indices)
-            if is_stream:
-                fetcher.dataset_iter = iter(fetcher.dataset)
-        elif is_stream and _worker.has_drawn():
-            _tell_rank(sys._getframe(1), None)
+        _worker.obey(fetcher, order)
         order = order.indices
     if not _worker or not hasattr(fetcher, "is_ordered"):  # The dataset has a loader of its own.
-        return plain(fetcher, order)
-    if not is_stream:
-        return _worker.reply(plain(fetcher, order))
-    try:
-        _worker.is_in_epoch = True
-        return plain(fetcher, order)
-    except StopIteration:
-        _worker.is_in_epoch = False
-        _tell_rank(sys._getframe(1), _worker.take_snapshot())
-        raise
-
-
-def _tell_rank(loop: Any, snapshot: Optional[bytes]) -> None:
-    """`loop` is the frame of PyTorch's loop in a worker. None: a new start could not repeat an epoch."""
-    loop.f_locals["data_queue"].put((NEWS, (loop.f_locals["worker_id"], snapshot)))
+        return _PLAIN_FETCHES[_base_of(fetcher)](fetcher, order)
+    return (_worker.fetch_streamed if hasattr(fetcher, "dataset_iter") else _worker.fetch_indexed)(
+        fetcher, order)
 
 
 def _receive(*parts: Any) -> Order:

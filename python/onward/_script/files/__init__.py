@@ -16,7 +16,7 @@ import weakref
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from ..._ranks.imports import after_import
-from . import compressed, hdf5, libfiles, mapped, sqlite, temporary
+from . import compressed, foreign, hdf5, libfiles, mapped, sqlite, temporary
 from .libfiles import check, fetch, library, place_of
 
 suspended, warnings = libfiles.suspended, libfiles.warnings
@@ -103,6 +103,13 @@ def flush() -> None:
     for holder in list(_buffered):
         with contextlib.suppress(ValueError, RuntimeError, BrokenPipeError):  # It is closed.
             holder.flush()
+
+
+def list_foreign() -> Dict[str, int]:
+    """Returns the size of each file that compiled code keeps open, and that no module here puts back."""
+    databases = tuple(sqlite.paths)
+    return {path: size for path, size in foreign.list_sizes(list(_buffered)).items()
+            if not path.startswith(databases)}
 
 
 def use_keeper(address: str) -> None:
