@@ -51,7 +51,8 @@ struct copies {
     int64_t cost_ns;
     struct cadence_costs costs; /* these two in place of cost_ns, for a lent state */
     struct copies_clocks clocks;
-    int64_t failures, observed_since_ns; /* of all starts, as if they had run without a pause */
+    /* of all starts, as if they had run without a pause */
+    int64_t failures, observed_since_ns;
     bool is_off;        /* the hosts have no room for copies */
     uint64_t bytes;     /* of this worker's copies in one set */
     int64_t saved_step; /* step of the newest commit that this worker knows of; or -1 */
