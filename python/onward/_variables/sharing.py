@@ -35,7 +35,10 @@ def _row(kind: type) -> Any:
 
 def is_shared(value: Any) -> bool:
     row = _row(type(value))
-    return bool(row and row(value))
+    try:
+        return bool(row and row(value))
+    except RuntimeError:  # The tensor shows no storage.
+        return False
 
 
 def small_bytes(value: Any) -> Optional[memoryview]:
