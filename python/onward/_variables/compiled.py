@@ -2,6 +2,7 @@
 import contextlib
 import ctypes
 import functools
+import os
 import re
 import struct
 import sys
@@ -15,6 +16,7 @@ _SEEDS = re.compile(r"(set|manual)?_?(rng|random|global)?_?seed|srand.*", re.IGN
 _DRAWS = re.compile(r".?rand|.*random|shuffle|kmeans$", re.IGNORECASE)
 _KNOWN = ("torch", "numpy", "numba", "scipy", "onward")  # A copy holds the generators of these.
 _FUNCTIONS = ("builtin_function_or_method", "cython_function_or_method", "nb_func")
+_MOST_BYTES = 64 << 20
 _ELF_HEAD, _SECTION = struct.Struct("=40xQ12xHH"), struct.Struct("=I12xQQQ24x")
 
 _searched: Set[str] = set()  # modules
@@ -100,4 +102,7 @@ def fingerprint(library: Any) -> Optional[List[int]]:
     statics = _find_statics(library._handle)
     if not statics and any(_DRAWS.match(each) and not _SEEDS.fullmatch(each) for each in vars(library)):
         return None
-    return [zlib.crc32((ctypes.c_char * size).from_address(address)) for address, size in statics]
+    # The file may be of a later build, so a wrong address has to give an error, and no crash.
+    with contextlib.suppress(OSError), open("/proc/self/mem", "rb", buffering=0) as own:
+        return [zlib.crc32(os.pread(own.fileno(), min(size, _MOST_BYTES), at)) for at, size in statics]
+    return []

@@ -3,8 +3,9 @@ import ctypes
 import os
 
 _BUILD = os.environ["GPU_DOUBLE_BUILD"]
-_runtime = ctypes.CDLL(f"{_BUILD}/libcuda.so.1", ctypes.RTLD_GLOBAL)
-_runtime.gpu_double_count.restype = ctypes.c_long
+# The two underscores keep the driver out of the variables that onward looks at, as a real one is.
+__runtime = ctypes.CDLL(f"{_BUILD}/libcuda.so.1", ctypes.RTLD_GLOBAL)
+__runtime.gpu_double_count.restype = ctypes.c_long
 
 # These launch no kernel, so PyTorch's own versions stay.
 _KEPT = set("""empty empty_strided resize_ set_ as_strided view _reshape_alias unfold view_as_real
@@ -29,18 +30,18 @@ def replace_kernels(torch):
 
 def fail(error=ECC_ERROR):
     """From now on each call of CUDA in this process gives that error."""
-    _runtime.gpu_double_fail(error)
+    __runtime.gpu_double_fail(error)
 
 
 def stall(seconds):
     """Puts a slow kernel into the current stream."""
     import torch
-    _runtime.gpu_double_stall(ctypes.c_void_p(torch.cuda.current_stream().cuda_stream), int(1000 * seconds))
+    __runtime.gpu_double_stall(ctypes.c_void_p(torch.cuda.current_stream().cuda_stream), int(1000 * seconds))
 
 
 def is_started():
     """Whether the driver has read CUDA_VISIBLE_DEVICES."""
-    return bool(_runtime.gpu_double_is_started())
+    return bool(__runtime.gpu_double_is_started())
 
 
 def physical():
@@ -53,4 +54,4 @@ def counts():
     names = """kernels syncs device_syncs uploads upload_bytes downloads download_bytes pageable_bytes
         pageable_downloads nccl_kernels nccl_inits nccl_aborts nccl_sent_bytes nccl_all_reduces contexts
         races""".split()
-    return {name: _runtime.gpu_double_count(name.encode()) for name in names}
+    return {name: __runtime.gpu_double_count(name.encode()) for name in names}
