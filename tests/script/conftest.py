@@ -22,6 +22,7 @@ import torch._dynamo  # noqa: F401  (The first optimizer would import it in each
 
 from onward._runtime.wire import HEAD
 from onward._script import entry, files, member, rewriting, snapshot
+from onward._variables import compiled
 
 SHAPES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "shapes.py")
 _addresses = (f"onward-test/{os.getpid()}/{number}" for number in itertools.count())
@@ -37,6 +38,7 @@ def pytest_unconfigure():
 
 
 def _fork(folder, variables, work):
+    compiled.watch_draws()  # Each fork would search all imports again.
     gc.freeze()  # As in the preloader: a collection in the fork would copy each page of the imports.
     child = os.fork()
     if child:

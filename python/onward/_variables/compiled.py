@@ -49,12 +49,14 @@ def _watched(module: str, name: str, plain: Any) -> Any:
 def _watch_module(name: str, named: Dict[str, Any]) -> None:
     functions = {key: each for key, each in named.items() if _is_compiled(each)}
     seeds = set(filter(_SEEDS.fullmatch, functions))
+    if not seeds:
+        return
     draws = set(filter(_DRAWS.match, functions)) - seeds
     if not draws and name in ownership.imported_packages():
         draws = set(functions)
-    watched = {id(functions[key]): _watched(name, key, functions[key]) for key in seeds | draws if seeds}
+    watched = {id(functions[key]): _watched(name, key, functions[key]) for key in seeds | draws}
     table: Any
-    for table in (named, *map(vars, ownership.own_modules().values())) if watched else ():
+    for table in (named, *map(vars, ownership.own_modules().values())):
         table.update({key: watched[id(each)] for key, each in table.items() if id(each) in watched})
 
 
