@@ -35,7 +35,8 @@ TOTAL = {"loss": 0.0}
 def tick():
     counts.ticks += 1
     if counts.ticks == int(os.environ.get("KILL", 0)):
-        os.kill(os.getpid(), signal.SIGKILL)
+        # After os.kill, onward would keep a new, empty file as the mark of a rehearsed failure.
+        signal.pidfd_send_signal(os.pidfd_open(os.getpid()), signal.SIGKILL)
 
 
 def network():
