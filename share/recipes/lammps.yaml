@@ -19,7 +19,7 @@ checks:
   - of: '^pair_style '
     only: &pairs "^pair_(style|coeff \\S+ \\S+) (hybrid|\
       none|zero|soft|table|lj\\w*|coul|tip4p|buck\\w*|born|morse|yukawa|gauss|mie|nm|beck|zbl|harmonic|cosine|colloid|hbond|dpd|gayberne|resquared|\
-      eam|meam|adp|eim|sw|tersoff|vashishta|airebo|rebo|rebomos|lcbop|edip|bop|atm|nb3b|comb3?|reaxff|reax|snap|mliap|pace|deepmd|gran|granular|body|line|tri|peri\
+      eam|meam|adp|eim|sw|tersoff|vashishta|airebo|rebo|rebomos|lcbop|edip|bop|atm|nb3b|comb3?|reaxff|reax|snap|mliap|pace|deepmd|gran|granular|body|line|tri\
       )(/| |$)"
     lacks: '^pair_style .* (mliappy|unified)\b'
     or_refuse: expected a pair style whose state a restart is known to keep

@@ -80,6 +80,46 @@ static bool ends_subject(const struct planner *planner, const struct lammps_comm
            (lammps_is(command, "restart") && read_steps(command, 1) == 0);
 }
 
+/* LAMMPS looks a fix or a compute up as it reads a command that mentions it. Returns whether such a
+ * command outlasts this `unfix` or `uncompute`. A fix's own computes are called ID_NAME. */
+static bool is_mentioned(const struct planner *planner, const struct lammps_command *remover,
+                         const json_t *removed)
+{
+    char pattern[3 * SUBJECT_BYTES];
+    const char *subject, *id = lammps_word(remover->words, 1);
+    const json_t *indexes;
+    if (!removed || !fits(remover, 0, "un@(fix|compute)"))
+        return false;
+    snprintf(pattern, sizeof pattern, "@(%s%.200s|?(c_)%.200s_*)?([[]*)",
+             lammps_is(remover, "unfix") ? "f_" : "?(c_)", id, id);
+    json_object_foreach(planner->holding, subject, indexes)
+    {
+        size_t i = indexes == removed || !strcmp(subject, "lasting") ? 0 : json_array_size(indexes);
+        while (i-- > 0 && index_at(indexes, i) > index_at(removed, 0)) {
+            const struct lammps_command *command =
+                &planner->plan->input.commands[index_at(indexes, i)];
+            for (size_t word = 1; word < json_array_size(command->words); word++)
+                if (fits(command, word, pattern))
+                    return true;
+        }
+    }
+    return false;
+}
+
+/* A restart then repeats the definition and its removal. */
+static int keep_mentioned(const struct planner *planner, const char *subject, size_t at)
+{
+    char kept[32];
+    json_t *indexes = json_object_get(planner->holding, subject);
+    snprintf(kept, sizeof kept, "removed %zu", at);
+    planner->plan->roles[at].kind = LAMMPS_SETTING;
+    if (json_array_append_new(indexes, json_integer((json_int_t)at)) ||
+        json_object_set(planner->holding, kept, indexes))
+        return error_set(planner->error, ONWARD_ERR_MEMORY, "no memory for the input's commands");
+    json_object_del(planner->holding, subject);
+    return ONWARD_OK;
+}
+
 static void end_settings(const struct planner *planner, const char *own, size_t at)
 {
     const struct lammps_command *command = &planner->plan->input.commands[at];
@@ -199,6 +239,8 @@ static int plan_command(const struct planner *planner, size_t at)
     for (const char *letter = lammps_word(command->words, 0); *letter; letter++)
         role->identity = (role->identity ^ (unsigned char)*letter) * UINT64_C(1099511628211);
     name_subject(command, subject);
+    if (is_mentioned(planner, command, json_object_get(planner->holding, subject)))
+        return keep_mentioned(planner, subject, at);
     end_settings(planner, subject, at);
     if (fits(command, 0, deeds))
         return lammps_is(command, "run") ? plan_run(planner, at) : ONWARD_OK;
