@@ -40,7 +40,7 @@ checks:
       print|ave/(time|chunk|histo|atom|correlate)|reaxff/bonds\
       )(/(omp|kk|gpu|intel))?( |$)"
     or_refuse: expected a fix whose state a restart is known to keep
-  - lacks: '^fix \S+ \S+ (ave/.* ave (running|window)|langevin\S* .* (tally yes|gjf)|wall/gran .* wiggle |rigid.* (infile|reinit|custom) |deform.* (variable |in several runs)|\S+ .*\$\(\S*elapsed)'
+  - lacks: '^fix \S+ \S+ (ave/.* ave (running|window)|langevin\S* .* (tally yes|gjf)|wall/gran .* wiggle |rigid.* (infile |reinit |custom v_)|deform.* (variable |in several runs)|\S+ .*\$\(\S*elapsed)'
     or_refuse: a restart file lacks the state of this fix in this form
   - of: '^compute '
     only: "^compute \\S+ \\S+ (\

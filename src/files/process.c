@@ -174,9 +174,9 @@ bool files_has_foreign_name(const char *path)
 static bool is_temporary_of_library(const char *path)
 {
     static const char *const names[] = {
-        "ompi.*",  "prte*",  "pmix*", "openmpi-sessions-*", "sm_segment*", "open_mpi_shmem*",
-        "hwloc*",  "nccl*",  "ucx*",  "torchelastic*",      "pymp-*",      "torch-shm-*",
-        "triton*", "cuda-*", ".*"};
+        "ompi.*",          "prte*",   "pmix*",  "spmix*", "openmpi-sessions-*", "sm_segment*",
+        "open_mpi_shmem*", "hwloc*",  "nccl*",  "ucx*",   "torchelastic*",      "pymp-*",
+        "torch-shm-*",     "triton*", "cuda-*", ".*"};
     char name[NAME_MAX + 1];
     const struct row *row = table_find_above(&temporary, path);
     const char *rest = row ? path_below(path, row->path) : "";
