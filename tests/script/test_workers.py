@@ -4,6 +4,7 @@ FORMS="WORD...,WORD..." tries other forms of shapes_workers.py, and RESTORED="N.
 """
 import os
 import sys
+import types
 
 import pytest
 from test_shapes import needs
@@ -33,3 +34,18 @@ def test_process_that_is_no_fork_needs_no_path_to_onward(task, monkeypatch):
     monkeypatch.delenv("PYTHONPATH", raising=False)
     monkeypatch.setattr(sys, "path", [each for each in sys.path if not os.path.isdir(f"{each}/onward")])
     comes_back(task, "forkserver persistent array", [16])
+
+
+def test_worker_goes_back_behind_its_own_snapshot():
+    """A worker takes snapshots by the clock, so one may precede the restore of an older one."""
+    from onward._script.data import worker
+
+    def in_worker(worker_id, data_queue, persistent_workers):
+        dataset = types.SimpleNamespace(recent=[])
+        own = worker._Worker(types.SimpleNamespace(dataset=dataset, collate_fn=None))
+        dataset.recent = [7]
+        assert own._take_snapshot()
+        own._load(None)
+        return dataset.recent
+
+    assert in_worker(0, None, True) == []

@@ -113,6 +113,8 @@ class _Worker:
         self._baseline = Baseline({}, _WorkerSight(), has_modules=False)
         with contextlib.suppress(Exception), undisturbed():  # The check finds out if the dataset mattered.
             self._baseline = Baseline({"data": roots}, _WorkerSight(), has_modules=False)
+        # A snapshot makes the baseline forget what has changed, and a restore may still go back behind it.
+        self._first_objects = [each.get() for each in self._baseline.entries if each.kind is not Kind.ALONE]
         self._shared = [each.get() for each in self._baseline.entries
                         if each.kind is Kind.ALONE and sharing.is_shared(each.get())][:_MOST_WATCHED]
         self._is_in_epoch = self._writes = False
