@@ -76,12 +76,26 @@ static void mark_outputs(struct recipe_run *run)
 
 /* ---- the task ---- */
 
-int recipe_run_check(const struct recipe_use *use, json_t *warnings, struct error *error)
+/* That recipe needs no notes, which a task of release 0.6 and a static LAMMPS both lack. */
+static int take_former_recipe(struct recipe_use *use, struct error *error)
 {
-    int code =
-        (recipe_use_is_lammps(use) ? lammps_plan_check : recipe_use_check)(use, warnings, error);
-    return code == ONWARD_OK && restart_note_is_wanted(use) ? restart_note_check_program(use, error)
-                                                            : code;
+    strncat(use->path, ".0.6", sizeof use->path - strlen(use->path) - 1);
+    recipe_use_clear(use);
+    return recipe_file_read(use->path, &use->recipe, error);
+}
+
+int recipe_run_check(struct recipe_use *use, json_t *warnings, struct error *error)
+{
+    bool is_lammps = recipe_use_is_lammps(use);
+    int code = (is_lammps ? lammps_plan_check : recipe_use_check)(use, warnings, error);
+    if (code != ONWARD_OK || !restart_note_is_wanted(use))
+        return code;
+    code = restart_note_check_program(use, error);
+    if (code == ONWARD_OK || !is_lammps || (code = take_former_recipe(use, error)) != ONWARD_OK)
+        return code;
+    json_array_clear(warnings);
+    recipe_use_evaluate(use, NULL);
+    return recipe_use_check(use, warnings, error);
 }
 
 static int decline(struct recipe_run *run, const char *path, const char *reason,
@@ -107,16 +121,9 @@ static void recall_decline(struct recipe_run *run, const char *path)
     free(text);
 }
 
-/* The restarts of a task of release 0.6 have no notes, so it goes on by that release's recipe. */
-static int take_former_recipe(struct recipe_use *use, struct error *error)
-{
-    strncat(use->path, ".0.6", sizeof use->path - strlen(use->path) - 1);
-    recipe_use_clear(use);
-    return recipe_file_read(use->path, &use->recipe, error);
-}
-
 static int begin_task(struct recipe_run *run, struct error *error)
 {
+    evaluate(run); /* The check may have chosen another recipe. */
     int code = file_make_directories(run->folder, error);
     if (code == ONWARD_OK)
         code = own_output_restore(run->folder, &run->owns_output, error);

@@ -34,8 +34,9 @@ struct recipe_run {
     bool is_declined; /* The line has a recipe, but that cannot continue it. */
 };
 
-/* Fails for a line that its recipe cannot continue. Adds the texts of warnings to `warnings`. */
-int recipe_run_check(const struct recipe_use *use, json_t *warnings, struct error *error);
+/* Fails for a line that its recipe cannot continue. Adds the texts of warnings to `warnings`.
+ * A statically linked LAMMPS gets a narrower recipe here. */
+int recipe_run_check(struct recipe_use *use, json_t *warnings, struct error *error);
 
 /* The caller has set the words and the stored input of run->use; see recipe_find. A task keeps the
  * recipe of its first start, so a task that is not new gets none if it had none. A declined line
