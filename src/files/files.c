@@ -198,7 +198,8 @@ int onward_files_repeat_waypoint(int64_t number)
 {
     int code = enter("onward_files_repeat_waypoint");
     if (code == ONWARD_OK && files.phase == FILES_REPEATING) {
-        if ((files.progress->shows_past = number > 0))
+        files.progress->shows_past = number > 0;
+        if (number > 0)
             files.progress->waypoint = number;
         if (!scratch_catch_up())
             code = error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's files");
