@@ -57,9 +57,11 @@ static int call_board(const char *address, const char *fields, const char *key)
     return address ? keeper_call_at(address, request) : keeper_call(request);
 }
 
-void keeper_call_announce(const char *address, const char *key)
+void keeper_call_announce(const char *address, const char *key, const char *value)
 {
-    keeper_call_end(&(int){call_board(address, "\"kind\":\"put\",\"value\":\"yes\"", key)});
+    char fields[64];
+    snprintf(fields, sizeof fields, "\"kind\":\"put\",\"value\":\"%.32s\"", value);
+    keeper_call_end(&(int){call_board(address, fields, key)});
 }
 
 int keeper_call_expect(const char *address, const char *key)

@@ -25,10 +25,10 @@ int keeper_call(const char *request);
 /* The same for a process of a job step, which was given no keeper. */
 int keeper_call_at(const char *address, const char *request);
 
-/* Two calls on the launcher's board, for keys that need no quoting in JSON. A NULL address means
+/* Two calls on the launcher's board, for texts that need no quoting in JSON. A NULL address means
  * this process's own keeper. The call of keeper_call_expect is answered once the key is announced.
  */
-void keeper_call_announce(const char *address, const char *key);
+void keeper_call_announce(const char *address, const char *key, const char *value);
 int keeper_call_expect(const char *address, const char *key);
 
 /* Waits for the answer, and closes *call once that has come or the keeper is gone. *call is -1

@@ -100,5 +100,5 @@ void await_announce(const char *name)
 {
     char key[NAME_MAX];
     if (files.ranks > 1)
-        keeper_call_announce(keeper(), key_of(name, key));
+        keeper_call_announce(keeper(), key_of(name, key), "published");
 }

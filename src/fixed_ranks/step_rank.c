@@ -62,7 +62,7 @@ int step_rank_listen(uint32_t rank, int *listener, struct error *error)
 
 void step_rank_announce(void)
 {
-    keeper_call_announce(NULL, getenv(JOB_STEP_ADDRESS_VARIABLE));
+    keeper_call_announce(NULL, getenv(JOB_STEP_ADDRESS_VARIABLE), "yes");
 }
 
 int step_rank_expect_end(struct step_rank *step, struct error *error)
