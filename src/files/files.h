@@ -51,7 +51,7 @@ ONWARD_FILES_API int onward_files_has_prepared(void);
 ONWARD_FILES_API int onward_files_end_setup(void);
 
 /* A *waypoint* is a place behind the setup from which a restoring script runs its code again, such
- * as the beginning of a later training. Its number is positive, and the same in all ranks. */
+ * as the beginning of a later training. All ranks give a waypoint the same positive number. */
 struct onward_files_waypoint {
     int64_t number, start, step, time_ns;
 };

@@ -40,10 +40,10 @@ enum script_message {
     SCRIPT_FAILS, /* The script is about to exit with an error, which its peers will follow; what
                      and where; code: enum script_stage; a: its exit status */
     SCRIPT_WITNESSED, /* The script computes no further witness step. */
-    SCRIPT_ENDS,   /* A rank of a job step is about to exit with status 0. So is another script that
-                      has run to its end, although it was sent SIGTERM. */
-    SCRIPT_COUNTER /* the file of a struct step_counter. Such a rank sends SCRIPT_STEP only from
- the limit on, and always waits for SCRIPT_GO after a snapshot */
+    SCRIPT_ENDS,      /* A rank of a job step is about to exit with status 0. Outside of a job step,
+                         a script sends this if it has run to its end in spite of SIGTERM. */
+    SCRIPT_COUNTER    /* the file of a struct step_counter. Such a rank sends SCRIPT_STEP only from
+    the limit on, and always waits for SCRIPT_GO after a snapshot */
 };
 
 enum script_saved {

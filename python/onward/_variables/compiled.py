@@ -61,7 +61,7 @@ def _watch_module(name: str, named: Dict[str, Any]) -> None:
 
 
 def watch_draws() -> None:
-    """A module that takes a seed by a compiled function has a generator. Its draws are noted from now on."""
+    """Notes the draws of each module that takes a seed by a compiled function, and so has a generator."""
     for name in sorted(sys.modules.keys() - _searched):
         _searched.add(name)
         module = sys.modules.get(name)

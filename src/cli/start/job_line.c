@@ -110,6 +110,8 @@ static void use_labels(struct search *search)
 static void put_input_back(const struct search *search, const json_t *entry,
                            const struct rundir *rundir)
 {
+    if (!remade_input_is_kept(rundir_path(rundir)))
+        return;
     json_t *entries = job_book_list(&decision.line.book);
     size_t equals = 0;
     for (size_t i = 0; i < json_array_size(entries); i++)
@@ -169,7 +171,7 @@ static bool weigh(struct search *search, json_t *entry, struct candidate *candid
     bool is_last_resort = rundir && is_earlier && !candidate->words && !candidate->is_complete;
     if (is_last_resort && !(candidate->words = line_entry_match_counted(entry, search->own)))
         note_unfinished(search, entry, text);
-    if (candidate->words && is_earlier && remade_input_is_kept(rundir_path(rundir)))
+    if (candidate->words && is_earlier)
         put_input_back(search, entry, rundir);
     candidate->has_other_inputs = candidate->words && has_other_inputs(search, candidate, rundir);
     rundir_close(rundir);

@@ -1,5 +1,6 @@
 /* display.c - see display.h. The live line has no newline, and is cut to the terminal's width.
- * Other output erases the live line, and the next status draws it again. */
+ * Other output erases the live line, and the next status draws it again.
+ * Write errors are ignored, because a closed pipe must not stop the task. */
 #include "cli/view/display.h"
 
 #include <limits.h>
@@ -20,7 +21,6 @@ void display_init(struct display *display, bool quiet)
     *display = (struct display){.quiet = quiet, .terminal = isatty(STDERR_FILENO) == 1};
 }
 
-/* Write errors are ignored, because a closed pipe must not stop the task. */
 static size_t terminal_columns(void)
 {
     struct winsize size;

@@ -50,7 +50,7 @@ static long long read_steps(const struct lammps_command *command, size_t word)
 
 /* ---- how long a setting holds ---- */
 
-/* The commands of one subject end together. Those of the subject "lasting" outlast `clear`. */
+/* The commands of one subject end together. The subject "lasting" outlasts `clear`. */
 static void name_subject(const struct lammps_command *command, char subject[SUBJECT_BYTES])
 {
     const char *name = lammps_word(command->words, 0);

@@ -5,7 +5,7 @@
 #include "launch/recipe/lammps_input.h"
 
 enum lammps_kind {
-    LAMMPS_DONE,    /* Its effect is in the restart file, or in an output. */
+    LAMMPS_DONE,    /* The command's effect is in the restart file, or in an output. */
     LAMMPS_SETTING, /* A restart repeats it for as long as it holds. */
     LAMMPS_BOX,     /* read_restart takes its place. */
     LAMMPS_RUN      /* a run that can stop */
@@ -15,9 +15,9 @@ struct lammps_role {
     enum lammps_kind kind;
     uint64_t identity;  /* a checksum of the names of all commands up to this one */
     size_t until;       /* A setting or a box holds up to the command of this index. */
-    bool is_repeated;   /* It holds in a run that can stop. */
+    bool is_repeated;   /* The setting holds in a run that can stop. */
     bool is_in_restart; /* Only the restart file has the coefficients of this style. */
-    bool spans_runs;    /* It holds in several runs or minimizations. */
+    bool spans_runs;    /* The setting holds in several runs or minimizations. */
     /* These belong to a run. */
     long long steps;          /* or -1 if that is not known */
     long long period;         /* At multiples of this step, no average is half done. */

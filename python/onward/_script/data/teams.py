@@ -7,7 +7,8 @@ new start the worker loads the snapshot, and then loads those batches again for 
 A stream is read again from its epoch's beginning. So only its persistent workers need a snapshot, from the
 end of the epoch before. This file runs in the rank, and worker.py in the workers.
 
-torchdata's iterator is *stateful*. Its orders and replies have further parts, which pass through unchanged.
+torchdata's iterator is *stateful*. The orders and replies of a stateful iterator have further parts, which
+pass through unchanged.
 """
 import collections
 import contextlib
@@ -275,7 +276,7 @@ class StreamTeam(Team):
             self.draws[worker] = draws
 
     def note_batch(self, iterator: Any) -> None:
-        """The iterator has handed out a batch. Its state may be from an earlier one."""
+        """Call this after each batch. The iterator's state_dict() may still be that of an earlier batch."""
         if self.is_stateful and iterator._num_yielded % (iterator._snapshot_interval or 1) == 0:
             self._pass_draws(iterator._rcvd_idx)
 
