@@ -157,9 +157,11 @@ enum task_ending conclusion_of_restart(struct supervisor *s)
     /* A failure to start mpirun does not show that the task is stuck. */
     if (s->run.outcome != OUTCOME_UNSTARTED)
         budget_account(&s->budget, after->step, after->checkpoint_step, after->ran_s);
-    /* The pause spares the machines costly starts in a row. Resident programs do not start. */
-    if (!s->policy.is_resident || s->budget.stuck > 0)
-        s->next.not_before_s += budget_pause_s(&s->budget);
+    /* The pause spares the machines costly starts in a row, so the time of a useful incarnation
+     * counts towards it. Resident programs do not start. */
+    double pause_s = budget_pause_s(&s->budget) - (s->budget.stuck > 0 ? 0 : after->ran_s);
+    if (pause_s > 0 && (!s->policy.is_resident || s->budget.stuck > 0))
+        s->next.not_before_s += pause_s;
     enum task_ending refusal = find_refusal(s);
     if (refusal == ENDING_NONE)
         return ENDING_NONE;

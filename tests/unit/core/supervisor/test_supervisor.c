@@ -178,6 +178,21 @@ START_TEST(the_pause_doubles_until_no_restart_is_left)
 }
 END_TEST
 
+START_TEST(the_time_of_an_incarnation_with_progress_shortens_the_pause)
+{
+    static const double pauses_s[] = {0, 0, 0, 0, 0, 6, 20};
+    run_with(4);
+    aftermath.ran_s = 10;
+    for (size_t i = 0; i < sizeof pauses_s / sizeof *pauses_s; i++) {
+        aftermath.step++;
+        end_with(OUTCOME_GONE);
+        assert_after(DO_START, pauses_s[i]);
+    }
+    end_with(OUTCOME_GONE);
+    assert_after(DO_START, 30);
+}
+END_TEST
+
 /* Each incarnation fails in the same way at the same step. */
 static const struct {
     struct culprit culprit;
@@ -385,6 +400,7 @@ int main(void)
     tcase_add_test(tests, the_first_start_waits_15_s_for_a_silent_host);
     tcase_add_test(tests, a_silent_host_causes_a_restart_after_detect_s);
     tcase_add_test(tests, lost_hosts_get_a_last_try_when_the_wait_is_up);
+    tcase_add_test(tests, the_time_of_an_incarnation_with_progress_shortens_the_pause);
     tcase_add_test(tests, the_pause_doubles_until_no_restart_is_left);
     tcase_add_loop_test(tests, a_failure_that_repeats_ends_the_task, 0, 2);
     tcase_add_loop_test(tests, the_first_outcome_in_the_list_counts, 0, 2);
