@@ -1,4 +1,4 @@
-/* appends.h - a script's files that other tasks may append to as well. The caller holds the lock.
+/* appends.h - files that other tasks may append to as well. The caller holds the lock.
  *
  * While a process only appends to a file, its journal has the *ranges* of its own bytes: an
  * ENTRY_APPEND for each run of them between two notes. A rollback takes these ranges out of the

@@ -437,12 +437,19 @@ bool call_stream_moved(FILE *stream)
     return call_write(fd, offset, BY_STREAM);
 }
 
-void call_stream_closes(FILE *stream)
+int call_stream_closes(FILE *stream)
 {
-    int reason = errno, fd = stream && files.progress ? fileno(stream) : -1;
-    if (follow_may_know(fd) && follow_stream(fd) == stream)
+    int reason = errno, fd = stream && files.progress ? fileno(stream) : -1, failure = 0;
+    bool is_known = follow_may_know(fd) && follow_stream(fd) == stream;
+    if (is_known && !files.is_script && call_is_watched() && getpid() == files.pid) {
+        files_lock();
+        failure = follow_claim_buffer(fd) ? 0 : errno;
+        files_unlock();
+    }
+    if (is_known)
         follow_set_stream(fd, NULL);
     errno = reason;
+    return failure;
 }
 
 /* A child of vfork shares this memory, but has its own descriptors. */

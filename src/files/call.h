@@ -85,7 +85,7 @@ bool call_write(int fd, int64_t offset, int64_t length);
 void call_written(int fd, ssize_t count, const void *bytes, size_t size);
 /* The same as call_write, once stdio may write at a stream's position. */
 bool call_stream_moved(FILE *stream);
-void call_stream_closes(FILE *stream);
+int call_stream_closes(FILE *stream); /* Returns the errno of a failed flush, or 0. */
 void call_duplicated(int from, int to);
 
 #endif

@@ -26,7 +26,8 @@ enum {
     BLOCK_BYTES = 16 << 10,  /* overwritten bytes are saved in whole blocks */
     SMALL_BYTES = 64 << 10,  /* a rest of this size is saved at once */
     RENAMED_BYTES = 8 << 20, /* a larger file is renamed before it is emptied, and not copied */
-    MOST_RANGES = 16
+    MOST_RANGES = 16,
+    MOST_CLAIMS = 256 /* A program that appends more often writes a log of its own. */
 };
 
 struct range {
@@ -44,7 +45,8 @@ struct file {
     struct timespec synced; /* the time of the last change that has reached the server */
     struct timespec mapped; /* the time of the last change, at the last note with a mapping */
     struct appended appended;
-    time_t unseen_s; /* since when an executed program's stdio may append, or 0 */
+    int64_t begun_ns; /* the time of the entry that began the change, or 0 after a note */
+    time_t unseen_s;  /* since when an executed program's stdio may append, or 0 */
     uint64_t host;
     bool is_map_written, is_map_kept;
     bool has_ranges; /* see appends.h */
@@ -157,7 +159,7 @@ static void expose(struct file *file, int64_t length)
 {
     file->exposed = file->noted = length;
     file->saved_count = 0;
-    file->saved_bytes = 0;
+    file->saved_bytes = file->begun_ns = 0;
     file->is_new = false;
 }
 
@@ -169,7 +171,8 @@ static void begin_change(struct row *row, const struct stat *status)
     file->is_changed = true;
     file->since_s = kept_since(row->path, status);
     expose(file, status->st_size);
-    journal_add(ENTRY_LENGTH, row->path, file->has_ranges ? APPENDS_ONLY : "", status->st_size);
+    if (journal_add(ENTRY_LENGTH, row->path, file->has_ranges ? APPENDS_ONLY : "", status->st_size))
+        file->begun_ns = journal_newest_time_ns();
 }
 
 /* The file may change in another way than by appends that the wrappers see. */
@@ -365,6 +368,7 @@ void follow_opened(int fd, const char *path, bool is_changed, bool is_created)
         expose(file, 0);
         file->is_changed = file->is_new = true;
         file->since_s = time(NULL);
+        file->begun_ns = journal_newest_time_ns();
     } else if (is_changed)
         begin_change(row, &status);
     if (fd >= FOLLOW_DESCRIPTORS) {
@@ -423,6 +427,48 @@ void follow_claim_unseen(void)
         if (fd >= 0)
             close(fd);
     }
+}
+
+/* Returns whether the stream still holds all that the newest entry stands for. */
+static bool is_unwritten(int fd, const struct row *row)
+{
+    const struct file *file = row->value;
+    for (int other = 0; other < descriptor_end; other++)
+        if (other != fd && descriptors[other].row == row)
+            return false;
+    return descriptors[fd].appends && !file->has_ranges && file->begun_ns > 0 &&
+           file->begun_ns == journal_newest_time_ns() && lseek(fd, 0, SEEK_CUR) == file->noted;
+}
+
+/* Another rank's record could hold the file's length, so this needs a task with one rank. */
+bool follow_claim_buffer(int fd)
+{
+    static int claims;
+    char head[64];
+    struct stat status;
+    bool may_claim = files.ranks == 1 && files.phase == FILES_FOLLOWING && claims < MOST_CLAIMS;
+    struct row *row = may_claim ? row_of(fd, &status) : NULL;
+    size_t count = row && is_unwritten(fd, row) ? __fpending(descriptors[fd].stream) : 0;
+    if (count == 0 || fflush(descriptors[fd].stream) != 0)
+        return count == 0;
+    struct file *file = row->value;
+    int64_t to = lseek(fd, 0, SEEK_CUR), from = to - (int64_t)count;
+    int in = open(row->path, O_RDONLY | O_CLOEXEC);
+    if (in < 0)
+        return true;
+    ssize_t size = pread(in, head, count < sizeof head ? count : sizeof head, from);
+    close(in);
+    if (size <= 0)
+        return true;
+    claims++;
+    journal_retract();
+    if (file->is_new)
+        add_create(row->path, true);
+    if (appends_add(&file->appended, row->path, from, to, head, (size_t)size) &&
+        file->is_on_network)
+        journal_sync_amendable();
+    follow_removed(row->path);
+    return true;
 }
 
 void follow_duplicated(int from, int to)

@@ -36,6 +36,10 @@ bool follow_is_changed(int fd);
 /* The stream of stdio that has the descriptor, if a wrapper has opened it. */
 FILE *follow_stream(int fd);
 void follow_set_stream(int fd, FILE *stream);
+/* Call this before that stream closes. If it was opened only to append its buffer, as for a row in
+ * a table of several jobs, those bytes become a range (appends.h). Returns false, with errno, if
+ * they cannot be written. */
+bool follow_claim_buffer(int fd);
 
 /* Call these before the operation. The first two return whether they have written an entry, which
  * a failure of the operation has to retract. */

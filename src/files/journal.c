@@ -298,6 +298,11 @@ int64_t journal_next_time_ns(void)
     return newest.time_ns = now_ns > newest.time_ns ? now_ns : newest.time_ns + 1;
 }
 
+int64_t journal_newest_time_ns(void)
+{
+    return newest.time_ns;
+}
+
 static bool add(struct journal *one, struct entry_head head, const char *path, const char *other)
 {
     *newest.created = '\0';

@@ -94,6 +94,7 @@ int entries_publish(const char *name, const void *bytes, size_t size);
 
 /* Returns a time behind this process's entries so far, and before its later ones. */
 int64_t journal_next_time_ns(void);
+int64_t journal_newest_time_ns(void);
 /* Appends to this process's journal. A failure is a warning that names `path`. */
 bool journal_add(enum entry_kind kind, const char *path, const char *other, int64_t number);
 /* The same in a second journal, for which no file server is awaited. journal_amend overwrites the

@@ -89,8 +89,10 @@ WRAPPER(FILE *, fdopen, int fd, const char *mode)
 
 WRAPPER(int, fclose, FILE *stream)
 {
-    call_stream_closes(stream);
-    return NEXT(fclose)(stream);
+    int failure = call_stream_closes(stream);
+    int result = NEXT(fclose)(stream);
+    errno = failure ? failure : errno;
+    return failure ? EOF : result;
 }
 
 WRAPPER(int, fseeko, FILE *stream, off_t offset, int whence)

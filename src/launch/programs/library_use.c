@@ -82,6 +82,17 @@ static bool uses(const char *path, const char *library)
     return is_used;
 }
 
+bool library_is_linked_statically(const char *path)
+{
+    size_t size = 0;
+    void *bytes = map_file(path, &size);
+    if (bytes == MAP_FAILED)
+        return false;
+    bool is_static = size >= SELFMAG && !memcmp(bytes, ELFMAG, SELFMAG) && !linker_of(bytes, size);
+    munmap(bytes, size);
+    return is_static;
+}
+
 /* The lines have the form "\tNAME => PATH (ADDRESS)". */
 void library_visit(const char *path, const char *first_directory, library_visitor *visit,
                    void *context)

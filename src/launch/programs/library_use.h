@@ -19,6 +19,8 @@ bool library_keep_is_used(const char *path);
 bool library_of_mpi_is_used(const char *path);
 /* The same for the Open MPI that a wheel brings along. */
 bool library_of_own_mpi_is_used(const char *path);
+/* Returns true for a compiled program that loads no library at all. */
+bool library_is_linked_statically(const char *path);
 
 /* Visits the libraries that a program loads as it starts. They are sought in `first_directory`
  * before LD_LIBRARY_PATH, unless that is NULL. Any other file has no libraries. */

@@ -2,13 +2,13 @@
 #include "launch/recipe/restart_note.h"
 
 #include <errno.h>
-#include <link.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/recipe_notes.h"
 #include "base/words.h"
 #include "launch/programs/find.h"
+#include "launch/programs/library_use.h"
 #include "launch/recipe/lammps_start.h"
 #include "store/io/file.h"
 
@@ -17,27 +17,11 @@ bool restart_note_is_wanted(const struct recipe_use *use)
     return recipe_use_is_lammps(use) || recipe_use_says(use, "follow");
 }
 
-static bool is_static(FILE *file)
-{
-    ElfW(Ehdr) head;
-    ElfW(Phdr) segment;
-    if (fread(&head, sizeof head, 1, file) != 1 || memcmp(head.e_ident, ELFMAG, SELFMAG) != 0 ||
-        fseeko(file, (off_t)head.e_phoff, SEEK_SET) != 0)
-        return false;
-    for (int i = 0; i < head.e_phnum; i++)
-        if (fread(&segment, sizeof segment, 1, file) != 1 || segment.p_type == PT_INTERP)
-            return false;
-    return true;
-}
-
 int restart_note_check_program(const struct recipe_use *use, struct error *error)
 {
     char path[PATH_MAX];
     bool is_found = find_program(use->words[use->program], path, sizeof path, NULL) == ONWARD_OK;
-    FILE *file = is_found ? fopen(path, "re") : NULL;
-    bool is_unfit = file && is_static(file);
-    if (file)
-        fclose(file);
+    bool is_unfit = is_found && library_is_linked_statically(path);
     return is_unfit ? error_set(error, ONWARD_ERR_INPUT,
                                 "%.300s: expected a program that is not linked statically, so that "
                                 "onward sees its files",

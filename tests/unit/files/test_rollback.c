@@ -43,6 +43,30 @@ START_TEST(logs_are_cut_and_their_bytes_kept)
 }
 END_TEST
 
+START_TEST(a_shared_table_keeps_the_rows_of_other_jobs)
+{
+    put("older", "w", "head;");
+    START (1, FRESH) {
+        arrive();
+        put("older", "a", "1;");
+        note(1);
+        put("older", "a", "2;");
+        put("new", "a", "2;");
+        put("own", "a", "2;");
+        put("older", "a", "3;");
+    }
+    put("older", "a", "other;");
+    put("new", "a", "other;");
+    START (2, 1) {
+        arrive();
+        ck_assert_ptr_null(onward_files_warning());
+    }
+    HOLDS("older", "head;1;other;");
+    HOLDS("new", "other;");
+    IS_MISSING("own");
+}
+END_TEST
+
 static void train(void)
 {
     START (1, FRESH) {
@@ -358,6 +382,7 @@ END_TEST
 int main(void)
 {
     const TTest *tests[] = {logs_are_cut_and_their_bytes_kept,
+                            a_shared_table_keeps_the_rows_of_other_jobs,
                             notes_are_restored_in_any_order,
                             an_interrupted_rollback_is_finished,
                             bytes_overwritten_in_place_come_back,
