@@ -83,6 +83,14 @@ def test_row(row, tmp_path, monkeypatch):
     assert named or row.young is not harmless.Young.KEPT
 
 
+def test_hooks_of_a_later_profiler_are_copied():
+    model = torch.nn.Sequential(torch.nn.Linear(1, 1))
+    with pytest.importorskip("lightning.pytorch.profilers.pytorch").RegisterRecordFunction(model):
+        result = model(torch.ones(1))
+        named, made = copied([], [model], [])
+    assert not named and made(torch.ones(1)) == result
+
+
 def test_each_setting_can_be_read_and_written():
     before = settings.read()
     assert len(settings.ROWS.keys() - before.keys()) <= 12  # An older PyTorch lacks some.

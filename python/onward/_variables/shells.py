@@ -18,6 +18,11 @@ def _finish_handler(handler: Any, _: Any, is_made: bool) -> None:
         vars(logging)["_addHandlerRef"](handler)  # This has the handler flushed as the process ends.
 
 
+def _finish_recorder(recorder: Any, _: Any, _is_made: bool) -> None:
+    """The hooks of Lightning's profiler keep the scopes that they have closed."""
+    vars(recorder).setdefault("_records", {})
+
+
 def _seed_thread(thread: Any) -> Any:
     work = None if thread.ident else (thread._target, thread._args, thread._kwargs)
     return thread.name, thread.daemon, work
@@ -43,6 +48,8 @@ _ROWS: Dict[Any, Shell] = {
                           or kind is logging.getLoggerClass() else kind(name), is_named=True),
     logging.Handler: Shell(("lock",), finish=_finish_handler),
     "multiprocessing.SharedMemory": Shell(("_name", "_fd", "_buf"), make=lambda *_: ABSENT),
+    **{f"{package}.RegisterRecordFunction": Shell(("_records",), finish=_finish_recorder)
+       for package in ("lightning", "pytorch_lightning")},
     threading.Thread: Shell(_OF_THREADS, _seed_thread, _make_thread),
     torch.optim.Optimizer: Shell(make=lambda kind, _: torch_private.make_bare_optimizer(kind)),
     torch.nn.parallel.DistributedDataParallel: Shell(
