@@ -27,6 +27,7 @@ slurm_tests = \
 	tests/slurm/trainers.slurm \
 	tests/slurm/script.slurm \
 	tests/slurm/job_strikes.slurm \
+	tests/slurm/last_lines.slurm \
 	tests/slurm/job_spares.slurm \
 	tests/slurm/job_limits.slurm \
 	tests/slurm/side_by_side.slurm \

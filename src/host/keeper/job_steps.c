@@ -50,6 +50,8 @@ void job_steps_obey(struct keeper *keeper, const json_t *order)
         job_steps_kill(keeper, 0); /* The next sweep waits for the processes. */
     } else if (!strcmp(action, "terminate")) {
         leftovers_signal(&choice, SIGTERM);
+    } else if (!strcmp(action, "halt")) {
+        leftovers_signal(&choice, SIGSTOP);
     } else if (!strcmp(action, "signal")) {
         signal_code(keeper, &choice, order);
     } else if (rank_variable && size_variable) {

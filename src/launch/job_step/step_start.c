@@ -22,7 +22,7 @@
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_completion.h"
 
-static const double first_search_s = 0.2, exit_limit_s = 5, last_write_s = 0.5;
+static const double first_search_s = 0.2, exit_limit_s = 5, last_write_s = 0.5, forward_s = 0.2;
 
 /* The launcher sets these for the ranks, after it has put the user's variables aside. */
 static const char *const passed_variables[] = {SANDBOX_VARIABLE, INPUTS_RULE_VARIABLE, NULL};
@@ -229,10 +229,9 @@ static bool build_line(struct job_step *step, const struct texts *given, struct 
     return is_built;
 }
 
-/* The keepers are killing the step, whose files are about to be cut or read. */
-static void await_last_writes(struct job_step *step)
+static void give_keepers_time(struct job_step *step, double time_s)
 {
-    for (double end_s = clock_now_s() + last_write_s; clock_now_s() < end_s;)
+    for (double end_s = clock_now_s() + time_s; clock_now_s() < end_s;)
         keepers_wait(&step->task->keepers, NULL, 0, STEP_TURN_MS);
 }
 
@@ -246,7 +245,7 @@ int step_start_begin(struct job_step *step, struct error *error)
     bool has_recipe = step_recipe_is_used(step);
     step_start_end(step, false); /* A launcher before this one may have left a step. */
     if (has_recipe && recipe_run_is(&step->recipe.run, "is_running"))
-        await_last_writes(step);
+        give_keepers_time(step, last_write_s); /* The code's files are about to be cut. */
     memset(start, 0, sizeof *start);
     start->is_declined = step->recipe.run.is_declined;
     int code = make_folder(step, error);
@@ -295,7 +294,8 @@ void step_start_search(struct job_step *step)
     order(step, "search");
 }
 
-/* The launcher goes first, since it would report each process that the keepers kill. */
+/* The launcher goes first, since it would report each process that the keepers kill. The ranks
+ * halt before that, because no later start repeats a line that they print into a dead launcher. */
 void step_start_end(struct job_step *step, bool with_grace)
 {
     struct child *launcher = &step->start.launcher;
@@ -306,6 +306,10 @@ void step_start_end(struct job_step *step, bool with_grace)
         keepers_wait(&step->task->keepers, NULL, 0, STEP_TURN_MS);
     if (step_recipe_is_used(step))
         step_recipe_judge(step);
+    if (launcher->pid > 0 && !launcher->ended && step->settings->launcher->size_variable) {
+        order(step, "halt");
+        give_keepers_time(step, forward_s);
+    }
     if (launcher->pid > 0 && !launcher->ended)
         kill(launcher->pid, step->settings->launcher->end_signal);
     if (step->record.number > 0)
@@ -316,7 +320,7 @@ void step_start_end(struct job_step *step, bool with_grace)
     }
     launcher->pid = 0;
     if (transcript_has_gap()) {
-        await_last_writes(step);
+        give_keepers_time(step, last_write_s);
         transcript_fill_gap(step->record.layout.rank_count ? step->record.layout.ranks[0].name
                                                            : "");
     }

@@ -1,0 +1,20 @@
+#!/bin/sh
+# A rank prints on while another node is lost. The job's log has each line that the rank has printed.
+# shellcheck source=tests/slurm/lib.sh
+. "${srcdir:-.}/tests/slurm/lib.sh"
+start_slurm 3
+
+cat >"$work/prints" <<'END'
+[ ! -e lost ] || exit 0
+[ "$SLURM_PROCID" = 0 ] || { hostname >other; exec sleep 600; }
+for number in $(seq 100000); do echo "line $number"; echo "line $number" >>printed; sleep 0.001; done
+END
+submit lines -N 3 --no-kill <<END
+cd '$work' && onward srun --task lines -N 2 -n 2 sh prints
+END
+await 120 test -s "$work/other" -a -s "$work/printed"
+await_event 120 lines epoch 1
+touch "$work/lost"
+"$lab" crash "$(cat "$work/other")"
+job_ends 120 "$job" COMPLETED 0:0
+! grep -vxFf "$work/lines.log" "$work/printed" || fail "the log lacks these lines"
