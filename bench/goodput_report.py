@@ -74,14 +74,14 @@ class Run:
     def batches(self) -> int:
         return self.steps[-1].batches - self.steps[0].batches
 
-    def batches_before_wrong_bits(self) -> int:
-        """Only onward undoes that fault, and pays for it."""
-        until = next((fault["time"] for fault in self.faults if fault["kind"] == "wrong"), self.end)
-        return [step for step in self.steps if step.time <= until][-1].batches - self.steps[0].batches
-
-    def goodput_percent(self) -> float:
+    def goodput_percent(self, until: float) -> float:
         """All systems have one yardstick, the step's sleep, so a slow step counts as a loss."""
-        return float(100 * self.batches() / HOSTS * self.step_s / (self.end - self.begin))
+        batches = [step for step in self.steps if step.time <= until][-1].batches - self.steps[0].batches
+        return float(100 * batches / HOSTS * self.step_s / (until - self.begin))
+
+    def begin_of_wrong_bits(self) -> float:
+        """Only onward undoes that fault, and pays for it."""
+        return float(next((fault["time"] for fault in self.faults if fault["kind"] == "wrong"), self.end))
 
     def repeated(self) -> int:
         return sum(max(0, a.number + 1 - b.number) for a, b in zip(self.steps, self.steps[1:]))
@@ -91,8 +91,8 @@ class Run:
 
 
 TOTALS: Dict[str, Callable[[Run], float]] = {
-    "goodput, %": Run.goodput_percent,
-    "batches before the wrong bits": Run.batches_before_wrong_bits,
+    "goodput before the wrong bits, %": lambda run: run.goodput_percent(run.begin_of_wrong_bits()),
+    "goodput with them, %": lambda run: run.goodput_percent(run.end),
     "usual step, ms": lambda run: 1000 * run.usual_s,
     "steps done again": Run.repeated,
     "batches left out": Run.left_out,

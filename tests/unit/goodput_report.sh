@@ -29,8 +29,8 @@ diff - table <<END
 | hang, s | still down in 3 of 3 |
 | host crash, s | 6 |
 | power cut, s | 7 |
-| goodput, % | 61 |
-| batches before the wrong bits | 130 |
+| goodput before the wrong bits, % | 61 |
+| goodput with them, % | 61 |
 | usual step, ms | 1,000 |
 | steps done again | 2 |
 | batches left out | 10 |
@@ -41,9 +41,9 @@ grep -q '>2 wrong steps kept<' goodput.svg
 # Steps of twice their sleep halve the goodput, and a line says so.
 sed -i 's/"step_s": 1/"step_s": 0.5/' ./*/torchft/run.json
 PYTHONUTF8=1 python3 -B "$report" . >table
-grep -q '^| goodput, % | 31 |$' table
+grep -q '^| goodput with them, % | 31 |$' table
 grep -q 'usual step of torchft took over 1.5 times' table
 
-# Step 20 is the last one before these wrong bits.
+# Step 20 is the last one before these wrong bits. That makes 50 batches in 19.5 s.
 sed -i 's/"crash", "time": 34.5/"wrong", "time": 24.5/' ./*/torchft/run.json
-PYTHONUTF8=1 python3 -B "$report" . | grep -q '^| batches before the wrong bits | 50 |$'
+PYTHONUTF8=1 python3 -B "$report" . | grep -q '^| goodput before the wrong bits, % | 32 |$'
