@@ -348,10 +348,14 @@ static void end_when_overdue(struct controller *state, struct controller_actions
     count_failure(state, step, actions);
 }
 
-/* Returns whether the checkpoint in flight should be withdrawn for an earlier one at `step`. */
-static bool gives_way(const struct checkpoint_flight *flight, int64_t step)
+/* Returns whether the checkpoint in flight should be withdrawn for an earlier one at `step`. An
+ * order from a time of much shorter steps may lie beyond the grace time of a stop. */
+static bool gives_way(const struct controller_plain *plain, int64_t step)
 {
-    return flight->ahead && flight->shard_count == 0 && flight->step > step;
+    const struct checkpoint_flight *flight = &plain->checkpoint.flight;
+    bool is_outdated = plain->end.stop_requested && !flight->halts &&
+                       flight->step - step > 2 * (step - plain->checkpoint.front_step);
+    return (flight->ahead || is_outdated) && flight->shard_count == 0 && flight->step > step;
 }
 
 void controller_save_resting(struct controller *state, int64_t step)
@@ -372,7 +376,7 @@ static void order_due(struct controller *state, struct controller_actions *actio
     if (step >= plain->policy.step_count)
         return;       /* the final checkpoint is near */
     plain->holds = 0; /* if a worker is already past the step, a later step is ordered next */
-    if (gives_way(&plain->checkpoint.flight, step))
+    if (gives_way(plain, step))
         checkpoint_leave(state, actions);
     if (!plain->checkpoint.flight.active)
         checkpoint_order(state, step, false, actions);
