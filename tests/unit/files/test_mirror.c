@@ -88,6 +88,24 @@ START_TEST(each_disk_moves_with_its_rank)
 }
 END_TEST
 
+START_TEST(a_disk_that_is_cleared_under_the_program_is_named)
+{
+    begin_job();
+    START (1, FRESH) {
+        DO(onward_files_end_setup());
+        ck_assert(fopen(on_disk(0, "log"), "w") && fopen(on_disk(0, "temporary"), "w"));
+        DO(unlink(on_disk(0, "temporary")));
+        note(1);
+        ck_assert_pstr_eq(onward_files_warning(), NULL);
+        onward_files_suspend();
+        path_remove_tree(disk);
+        onward_files_resume();
+        note(2);
+        ck_assert(warns_of("0.log: was removed"));
+    }
+}
+END_TEST
+
 START_TEST(a_complete_line_fills_each_disk_again)
 {
     begin_job();
@@ -224,12 +242,10 @@ END_TEST
 
 int main(void)
 {
-    const TTest *const tests[] = {each_disk_moves_with_its_rank,
-                                  a_complete_line_fills_each_disk_again,
-                                  an_output_beyond_the_limit_is_named_at_once,
-                                  a_large_output_is_still_rolled_back,
-                                  a_killed_job_has_kept_its_outputs_too,
-                                  a_lock_of_the_program_stays,
-                                  removed_checkpoints_never_pile_up};
+    const TTest *const tests[] = {
+        each_disk_moves_with_its_rank,         a_disk_that_is_cleared_under_the_program_is_named,
+        a_complete_line_fills_each_disk_again, an_output_beyond_the_limit_is_named_at_once,
+        a_large_output_is_still_rolled_back,   a_killed_job_has_kept_its_outputs_too,
+        a_lock_of_the_program_stays,           removed_checkpoints_never_pile_up};
     return run_tests("mirror", tests, sizeof tests / sizeof *tests);
 }
