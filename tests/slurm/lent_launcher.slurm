@@ -21,6 +21,7 @@ trains_with lent 2
 join n2 3
 "$lab" kill n1 n0
 trains_with lent 1
+await_state 300 "$job" NODE_FAIL # The next launcher must not take that end for its time limit.
 join n3 2
 
 # The worst case: a launcher that still runs when its job is freed gets no further.

@@ -88,10 +88,15 @@ const char *slurm_ask_state(void)
     return state && *state ? state : NULL;
 }
 
+/* A job that is over shows when it ended. Its task may go on in a joined job all the same. */
 const char *slurm_ask_end_time(void)
 {
+    static char end[32];
     const char *text = ask_field("%e");
-    return text ? text : "";
+    snprintf(end, sizeof end, "%.31s", text ? text : "");
+    double end_s = strtod(end, NULL);
+    const char *state = end_s > 0 && end_s <= clock_since_1970_s() ? slurm_ask_state() : NULL;
+    return state && strcmp(state, "RUNNING") != 0 ? "" : end;
 }
 
 double slurm_ask_submit_time_s(void)
