@@ -92,7 +92,7 @@ enum batch_preemption {
 enum batch_shedding {
     SHED_TO_SURVIVE, /* only if the system would end the job for it */
     SHED_TO_RESTART, /* A step waits for the resources of the one that has lost the host. */
-    SHED_NOTHING     /* The task leaves this allocation anyway. */
+    SHED_NOTHING     /* The task leaves this allocation anyway, or waits for the host. */
 };
 
 /* The steps of a job, as one of its lines sees them. */

@@ -178,6 +178,14 @@ static bool is_lost(const struct task *task, uint32_t host)
            !supervisor_host_answers(task_host(task, place));
 }
 
+/* A host that the job has given up cannot return. Slurm does not always show --no-kill. */
+static bool awaits_lost_host(const struct task *task)
+{
+    const struct supervisor_policy *policy = &task->supervisor.policy;
+    return !task->settings->job_step && policy->wait_s > 0 && !policy->grows &&
+           supervisor_fitting_members(&task->supervisor) < policy->min_workers;
+}
+
 static void shed_lost_hosts(struct signals *signals)
 {
     const struct task *task = signals->task;
@@ -188,14 +196,15 @@ static void shed_lost_hosts(struct signals *signals)
         return;
     for (uint32_t host = 0; host < task->places->count; host++)
         count += is_lost(task, host);
-    if ((count == signals->lost_count && task->shedding == signals->shedding) ||
-        !batch_now()->shed_hosts || !(lost.list = calloc(count + 1, sizeof *lost.list)))
+    enum batch_shedding need = count > 0 && awaits_lost_host(task) ? SHED_NOTHING : task->shedding;
+    if ((count == signals->lost_count && need == signals->shedding) || !batch_now()->shed_hosts ||
+        !(lost.list = calloc(count + 1, sizeof *lost.list)))
         return;
     for (uint32_t host = 0; host < task->places->count; host++)
         if (is_lost(task, host))
             lost.list[lost.count++] = task->places->list[host].host;
-    batch_now()->shed_hosts(task->places, &lost, task->shedding);
-    signals->shedding = task->shedding;
+    batch_now()->shed_hosts(task->places, &lost, need);
+    signals->shedding = need;
     signals->lost_count = count;
     hosts_clear(&lost);
 }
