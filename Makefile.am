@@ -315,6 +315,7 @@ check-sanitize check-sanitize-mpi:
 # A line for each scenario, the reason if the lab cannot run here, and the totals.
 # As for `make check', an empty RECHECK_LOGS leaves out the scenarios that have a log.
 run_scenarios = test -z "$(RECHECK_LOGS)" || rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
+	test -z '$(lone_logs)' || $(MAKE) --no-print-directory -j1 LAB_LIMIT_S=$(LAB_LIMIT_S) $(lone_logs); \
 	$(MAKE) --no-print-directory -j$(scenario_jobs) LAB_LIMIT_S=$(LAB_LIMIT_S) $(scenario_logs); \
 	sed -n 's/^[a-z_]*: cannot run here/$@: cannot run here/p' $(scenario_logs) | sort -u; \
 	awk '/^:global-test-result:/ { n[$$2]++ } \
@@ -348,6 +349,8 @@ soak-kills: all trial stencil kept
 
 # The same for Slurm's.
 check-slurm: scenario_jobs = 5
+# The tutorial's job must lose a node and recover within its own two minutes, so it runs first and alone.
+check-slurm: lone_logs = tests/slurm/tutorial.log
 check-slurm: scenario_logs = $(slurm_tests:.slurm=.log)
 check-slurm-quick: scenario_logs = $(slurm_quick_tests:.slurm=.log)
 check-slurm check-slurm-quick: all trial heat kept

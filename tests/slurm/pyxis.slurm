@@ -5,7 +5,7 @@
 . "${srcdir:-.}/tests/slurm/lib.sh"
 # shellcheck source=tests/lab/takeover.sh
 . "$srcdir/tests/lab/takeover.sh"
-[ -r "${PYXIS:-}" ] || { echo "pyxis: cannot run here: PYXIS names no plugin"; exit 77; }
+[ -r "${PYXIS:=/usr/lib/$(uname -m)-linux-gnu/slurm/spank_pyxis.so}" ] || { echo "pyxis: cannot run here: PYXIS names no plugin"; exit 77; }
 export SLURM_MORE="PlugStackConfig=$work.conf"
 mkdir -p "${work%/*}"
 echo "required $PYXIS" >"$work.conf"
