@@ -145,7 +145,8 @@ def judge(example: Path, case: Path, plain: dict, seconds: int) -> str:
     control = run_control(example, case, seconds)
     for name, rows in control.items():  # The control's second run begins with a row of its own.
         extra = next((at for at, row in enumerate(thermo[name][:len(rows)]) if row[0] != rows[at][0]), -1)
-        del rows[extra]
+        if len(rows) > len(thermo[name]):  # That run may lack the columns of later ones.
+            del rows[extra]
     # Rounding changes the length of a later minimization.
     if not has_same_steps and (not thermo or list_steps(thermo) != list_steps(control)):
         return "WRONG: thermo has other steps"
