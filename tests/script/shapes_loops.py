@@ -83,10 +83,10 @@ def generator_of_epochs():
     return model, seen
 
 
-def generator_with_epochs():
+def generator_with_epochs(wrap=lambda loader: loader, noise=0.0):
     def run():
         for epoch in range(4):
-            for x in DataLoader(Items(36), 4, shuffle=True):
+            for x in wrap(DataLoader(Items(36, noise), 4, shuffle=True)):
                 yield epoch, update(model, optimizer, x)
 
     model, optimizer = begin()
@@ -94,6 +94,10 @@ def generator_with_epochs():
     for each in run():
         seen.append(each)
     return model, seen
+
+
+def generator_that_loads_ahead():
+    return generator_with_epochs(loading_ahead, 0.1)
 
 
 def generator_in_list():

@@ -34,8 +34,9 @@ def test_comes_back_twice(task, shape):
     assert made.start(max(made.snapshots)).result["value"] == expected["value"]
 
 
-def test_generator_comes_back_into_its_first_epoch(task):
-    comes_back(task, "shapes_loops.generator_with_epochs", repeated_steps=8, apart=99, early=(2, 3, 5, 9, 10))
+@pytest.mark.parametrize("shape", ["generator_with_epochs", "generator_that_loads_ahead"])
+def test_generator_comes_back_into_its_first_epoch(task, shape):
+    comes_back(task, f"shapes_loops.{shape}", repeated_steps=8, apart=99, early=(2, 3, 5, 9, 10))
 
 
 def test_head_gets_layers_that_no_light_copy_can_hold(task):

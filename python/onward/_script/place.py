@@ -179,6 +179,8 @@ class Place:
 
     def _turns(self, loop: Loop) -> Iterator[Any]:
         while self.top():
+            if self.way and self.way.is_resumed_goal(loop) and loop.pulls:
+                self._restorer.prepare_pull(loop)
             try:
                 box = [loop.pulls.take(loop.iterator) if loop.pulls else next(loop.iterator)]
             except StopIteration:

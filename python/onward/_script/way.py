@@ -104,6 +104,11 @@ class Way:
         """Returns the loop at whose next top the script has to go on, or None."""
         return next(filter(is_chosen, stack[(self._find_barrier(stack) or 0) + 1:]), None)
 
+    def is_resumed_goal(self, loop: Any) -> bool:
+        """Whether the place is in this loop of a generator, which has trained already."""
+        return loop.goal is self.goals[-1] and loop.site in self._lasting_sites \
+            and loop.first_step_turn is not None
+
     def holds_item_back(self, stack: List[Any]) -> bool:
         """Whether a generator's item would take the innermost loop past the turn that the place is in."""
         return stack[-1].course is Course.THERE and len(stack) < len(self.goals) and \
