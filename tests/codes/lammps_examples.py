@@ -64,9 +64,11 @@ def copy_example(example: Path, folder: Path) -> None:
 
 
 def read_thermo(log: bytes) -> Thermo:
+    """Reads the three styles: one line, several lines, and YAML."""
     columns: Thermo = collections.defaultdict(list)
     names: list[str] = []
     step, before = 0.0, ""
+    log = re.sub(rb"(?m)^(?:---\nkeywords:|  -) \[(.*)\]", lambda row: row[1].translate(None, b"',"), log)
     for line in log.decode(errors="replace").splitlines():
         words = line.split()
         row = dict(re.findall(r"(\S+) += +(\S+)", line) if names[:1] and names[0].startswith("---") else
