@@ -53,7 +53,7 @@ def prepare_images(folder: str) -> None:
     import numpy
     from PIL import Image
     os.environ.update(nnUNet_raw=f"{folder}/raw", nnUNet_preprocessed=f"{folder}/prepared",
-                      nnUNet_results="results", nnUNet_n_proc_DA="0")
+                      nnUNet_results="results", nnUNet_n_proc_DA="1")
     dataset, images = f"{folder}/raw/Dataset001_Noise", numpy.random.randint(0, 255, (10, 32, 32), "u1")
     for name, ending, arrays in (("imagesTr", "_0000", images), ("labelsTr", "", images // 128)):
         os.makedirs(f"{dataset}/{name}")
@@ -63,7 +63,8 @@ def prepare_images(folder: str) -> None:
         json.dump({"channel_names": {"0": "grey"}, "labels": {"background": 0, "bright": 1},
                    "numTraining": len(images), "file_ending": ".png"}, file)
     subprocess.run([os.path.join(os.path.dirname(sys.executable), "nnUNetv2_plan_and_preprocess"),
-                    *"-d 1 -c 2d -np 1 -npfp 1".split()], check=True, capture_output=True, timeout=LIMIT_S)
+                    *"-d 1 -c 2d -np 1 -npfp 1".split()], check=True, stdout=sys.stderr, timeout=LIMIT_S)
+    os.environ["nnUNet_n_proc_DA"] = "0"  # The training loads its own data, and the planner refuses that.
 
 
 def measure_s(command: List[str]) -> float:
