@@ -45,7 +45,8 @@ run_training("1", "2d", 0, device=torch.device("cpu"))
 from neuralforecast import NeuralForecast
 from neuralforecast.models import MLP, NHITS
 from neuralforecast.utils import AirPassengersDF
-NeuralForecast([kind(h=12, input_size=24, max_steps=50) for kind in (MLP, NHITS)], "ME").fit(AirPassengersDF)
+models = [kind(h=12, input_size=24, max_steps=50, num_lr_decays=1) for kind in (MLP, NHITS)]
+NeuralForecast(models, "ME").fit(AirPassengersDF)
 """}
 
 
