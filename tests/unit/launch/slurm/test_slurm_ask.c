@@ -107,10 +107,21 @@ START_TEST(asks_once_for_the_end_of_the_time)
     begin_job("17", "n0");
     unsetenv("SLURM_JOB_END_TIME");
     setenv("SLURM_TIME_FORMAT", "relative", 1);
-    stand_in("squeue", "case \"$*\" in *%e*) date -d @1796000000 +$SLURM_TIME_FORMAT ;; esac");
+    stand_in("squeue", "case \"$*\" in *%e*) date -d @3996000000 +$SLURM_TIME_FORMAT ;; esac");
     for (int i = 0; i < 3; i++)
-        ck_assert_double_eq(slurm_end_time_s(), 1796000000.0);
+        ck_assert_double_eq(slurm_end_time_s(), 3996000000.0);
     ck_assert_int_eq(count_calls("squeue"), 1);
+    end_job();
+}
+END_TEST
+
+START_TEST(a_past_end_counts_only_for_a_running_job)
+{
+    begin_job("17", "n0");
+    stand_in("squeue", "case \"$*\" in *%e*) echo 1000 ;; *) echo RUNNING ;; esac");
+    ck_assert_str_eq(slurm_ask_end_time(), "1000");
+    stand_in("squeue", "case \"$*\" in *%e*) echo 1000 ;; *) echo NODE_FAIL ;; esac");
+    ck_assert_str_eq(slurm_ask_end_time(), "");
     end_job();
 }
 END_TEST
@@ -177,6 +188,7 @@ int main(void)
     tcase_add_test(tests, takes_a_refusal_for_the_last_word);
     tcase_add_test(tests, asks_once_for_the_end_of_the_time);
     tcase_add_test(tests, knows_no_end_without_a_limit);
+    tcase_add_test(tests, a_past_end_counts_only_for_a_running_job);
     tcase_add_loop_test(tests, keeps_growing_jobs_off_nvlink_only_with_imex, 0, 2);
     tcase_add_test(tests, reads_time_limits);
     tcase_add_test(tests, finds_the_habits_of_a_script);
