@@ -2,7 +2,6 @@
 
 The folder $CUES places a strike on a machine of any speed. A line appends each step to NAME.steps there. It
 slows down while the link NAME.slow exists, whose text is the first slow step and the milliseconds of each.
-No step ends while the file "hold" exists.
 """
 import os
 import shlex
@@ -113,10 +112,7 @@ class Run:
         if not nodes:
             raise Fault(f"the job has left its nodes without a reason: {self.record}")
         node = nodes[index % len(nodes)]
-        (self.cues / "hold").touch()  # A node takes along a line that is still in the pipe to tee or srun.
-        time.sleep(SLOW_MS / 1000)
         call(LAB, "kill", node)
-        (self.cues / "hold").unlink()
         self.note(f"{node} is lost")
         time.sleep(SILENT_S)
         call(SLURM, "login", f"scontrol update NodeName={node} State=DOWN Reason='Not responding'")

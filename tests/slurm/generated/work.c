@@ -61,9 +61,7 @@ static void pace(int step)
     if (readlink(path("%s/%s.slow", cues, name), cue, sizeof cue - 1) < 0 ||
         sscanf(cue, "%d %d", &slow_from, &pause_ms) != 2 || step < slow_from)
         pause_ms = FAST_MS;
-    do
-        usleep(pause_ms * 1000);
-    while (access(path("%s/hold", cues), F_OK) == 0);
+    usleep(pause_ms * 1000);
 }
 
 /* A blocking call would spin, and take the cores from the other jobs. */

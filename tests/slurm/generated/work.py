@@ -19,8 +19,6 @@ def pace(step: int) -> None:
     except FileNotFoundError:
         slow_from, pause_ms = 0, FAST_MS
     time.sleep((pause_ms if step >= slow_from else FAST_MS) / 1000)
-    while os.path.exists(f"{cues}/hold"):
-        time.sleep(FAST_MS / 1000)
 
 
 folder.mkdir(exist_ok=True)
