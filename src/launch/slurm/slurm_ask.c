@@ -88,7 +88,7 @@ const char *slurm_ask_state(void)
     return state && *state ? state : NULL;
 }
 
-/* A job that is over shows when it ended. Its task may go on in a joined job all the same. */
+/* The end of a job that is over is no time limit, since the task may go on in a joined job. */
 const char *slurm_ask_end_time(void)
 {
     static char end[32];
