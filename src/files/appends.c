@@ -152,18 +152,13 @@ static bool cut(int fd, const char *path, struct ranges *list, struct table *los
            table_add_text(lost, path, strerror(errno));
 }
 
-bool appends_cut(struct table *table, const char *path, struct table *lost)
+bool appends_cut(struct table *table, struct row *row, struct table *lost)
 {
-    for (struct row *row; (row = path ? table_find(table, path) : table_next(table, NULL));) {
-        int fd = open(row->path, O_RDWR | O_CLOEXEC);
-        bool is_done = fd >= 0
-                           ? !row->value || cut(fd, row->path, row->value, lost)
+    int fd = open(row->path, O_RDWR | O_CLOEXEC);
+    bool is_done = fd >= 0 ? !row->value || cut(fd, row->path, row->value, lost)
                            : errno == ENOENT || table_add_text(lost, row->path, strerror(errno));
-        if (fd >= 0)
-            close(fd);
-        table_remove(table, row);
-        if (!is_done)
-            return false;
-    }
-    return true;
+    if (fd >= 0)
+        close(fd);
+    table_remove(table, row);
+    return is_done;
 }

@@ -25,8 +25,9 @@ bool appends_add(struct appended *newest, const char *path, int64_t from, int64_
                  const void *bytes, size_t size);
 
 /* A rollback collects the ranges of each file. It cuts them before it undoes another entry of that
- * file, and at its end with `path` NULL. Both return false, with errno, as undo_entry does. */
+ * file, and at its end. A cut frees the file's row. Both return false, with errno, as undo_entry
+ * does. */
 bool appends_collect(struct table *ranges, const struct entry *entry);
-bool appends_cut(struct table *ranges, const char *path, struct table *lost);
+bool appends_cut(struct table *ranges, struct row *row, struct table *lost);
 
 #endif

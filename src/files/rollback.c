@@ -175,7 +175,7 @@ static bool undo(struct rollback *rollback, const struct entry *entry)
         next = table_next(ranges, row);
         if ((!strcmp(row->path, entry->path) ||
              (kind == ENTRY_MOVE && path_below(row->path, entry->other))) &&
-            !appends_cut(ranges, row->path, &rollback->lost))
+            !appends_cut(ranges, row, &rollback->lost))
             return false;
     }
     return undo_entry(entry, &rollback->lost);
@@ -193,8 +193,10 @@ static int undo_history(struct rollback *rollback)
                                    "putting back %.300s, with its bytes in %.300s", entry->path,
                                    files.own);
     }
-    if (!appends_cut(&rollback->ranges, NULL, &rollback->lost))
-        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "writing to %.500s", files.own);
+    for (struct row *row; (row = table_next(&rollback->ranges, NULL));)
+        if (!appends_cut(&rollback->ranges, row, &rollback->lost))
+            return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "writing to %.500s",
+                                   files.own);
     return ONWARD_OK;
 }
 
