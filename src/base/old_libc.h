@@ -16,6 +16,7 @@
 #define fstat(fd, status) ((int)syscall(SYS_fstat, fd, status))
 
 __asm__(".symver dladdr,dladdr@\n"
+        ".symver dlerror,dlerror@\n"
         ".symver dlsym,dlsym@\n"
         ".symver pthread_create,pthread_create@\n"
         ".symver pthread_detach,pthread_detach@\n"

@@ -14,10 +14,18 @@
 #include "files/family.h"
 
 /* Defines a wrapper, whose body follows. The label keeps it apart from the declarations and inline
- * functions of the C library's headers. The body calls the wrapped function as NEXT(name). */
+ * functions of the C library's headers. The body calls the wrapped function as NEXT(name).
+ *
+ * That function is looked up as the library loads. dlsym is not safe in a signal's handler, or in a
+ * child of vfork. It also waits for another thread's dlopen, which may wait for the room's lock. */
 #define WRAPPER(type, name, ...)                                                                   \
     __attribute__((visibility("default"))) type wrap_##name(__VA_ARGS__) __asm__(#name);           \
     static void *_Atomic next_##name;                                                              \
+    __attribute__((constructor(101))) static void find_##name(void)                                \
+    {                                                                                              \
+        if (!call_next(&next_##name, #name))                                                       \
+            (void)dlerror();                                                                       \
+    }                                                                                              \
     type wrap_##name(__VA_ARGS__)
 #define NEXT(name) (*(__typeof__(&wrap_##name))call_next(&next_##name, #name))
 #define LIST(...) __VA_ARGS__

@@ -48,12 +48,3 @@ WRAPPER(void, _exit, int status)
         spare_mark();
     NEXT(_exit)(status);
 }
-
-/* dlsym is not safe in a signal's handler, or in a child of vfork. */
-__attribute__((constructor)) static void find_early(void)
-{
-    (void)call_next(&next_raise, "raise");
-    (void)call_next(&next_kill, "kill");
-    (void)call_next(&next_abort, "abort");
-    (void)call_next(&next__exit, "_exit");
-}

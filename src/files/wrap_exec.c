@@ -262,8 +262,6 @@ __attribute__((constructor)) static void begin_program(int argc, char **argv)
 {
     Dl_info info;
     int reason = errno;
-    (void)call_next(&next_execve, "execve");
-    (void)call_next(&next_execvpe, "execvpe");
     if (!dladdr(library, &info) || !realpath(info.dli_fname, library))
         *library = '\0';
     const char *address = take_own_variables();

@@ -32,7 +32,6 @@ enum { NO_LINK = AT_SYMLINK_NOFOLLOW };
     WRAPPER(int, name, LIST parameters)                                                            \
     {                                                                                              \
         struct call call;                                                                          \
-        (void)next_##name;                                                                         \
         int result = call_begin(&call, INTENT_LOOK, at, path, flags)                               \
                          ? (int)syscall(SYS_newfstatat, at, call.path, status, flags)              \
                          : call.result;                                                            \

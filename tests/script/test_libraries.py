@@ -147,3 +147,29 @@ def test_is_named(case, name):
     made = case(setup, step, "0")
     warnings = made.start(saves=(3, 7).__contains__).unsaved
     assert [each[:len(words)] for each in warnings] == [words], (warnings, made.text("work.err"))
+
+
+LOADED = """#include <fcntl.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <unistd.h>
+static pthread_t thread;
+static void *make_link(void *none) { return symlinkat("made", AT_FDCWD, "link") == 0 ? none : &thread; }
+__attribute__((constructor)) static void begin(void)
+{
+    alarm(60);
+    pthread_create(&thread, NULL, make_link, NULL);
+    sleep(1);
+    fclose(fopen("made", "w"));
+}
+void end(void) { pthread_join(thread, NULL); alarm(600); }
+"""
+
+
+def test_library_loads_while_a_thread_writes(case, tmp_path):
+    """The loader's lock is held during a constructor, and the thread has onward's lock."""
+    subprocess.run(["cc", "-shared", "-fPIC", "-pthread", "-o", tmp_path / "loaded.so", "-xc", "-"],
+                   input=LOADED, text=True, check=True)
+    made = case("import ctypes; ctypes.CDLL('../loaded.so').end()", "pass", "0")
+    assert made.start(saves=lambda _: False).status == 0
+    assert (made.work / "link").exists()
