@@ -27,7 +27,7 @@ enum {
     SMALL_BYTES = 64 << 10,  /* a rest of this size is saved at once */
     RENAMED_BYTES = 8 << 20, /* a larger file is renamed before it is emptied, and not copied */
     MOST_RANGES = 16,
-    MOST_CLAIMS = 256 /* A program that appends more often writes a log of its own. */
+    MOST_CLAIMS = 256 /* After so many appends in a row, a file is the program's own log. */
 };
 
 struct range {
@@ -54,6 +54,11 @@ struct file {
     bool is_new;     /* created since the note */
     bool is_used;    /* since the note */
     bool is_on_network;
+};
+
+struct claims {
+    int count; /* since another process has appended */
+    int64_t end;
 };
 
 struct descriptor {
@@ -443,14 +448,17 @@ static bool is_unwritten(int fd, const struct row *row)
 /* Another rank's record could hold the file's length, so this needs a task with one rank. */
 bool follow_claim_buffer(int fd)
 {
-    static int claims;
+    static struct table claimed;
     char head[64];
     struct stat status;
-    bool may_claim = files.ranks == 1 && files.phase == FILES_FOLLOWING && claims < MOST_CLAIMS;
+    bool may_claim = files.ranks == 1 && files.phase == FILES_FOLLOWING;
     struct row *row = may_claim ? row_of(fd, &status) : NULL;
     size_t count = row && is_unwritten(fd, row) ? __fpending(descriptors[fd].stream) : 0;
-    if (count == 0 || fflush(descriptors[fd].stream) != 0)
-        return count == 0;
+    struct claims *claims = count > 0 ? table_make(&claimed, row->path, sizeof *claims) : NULL;
+    if (!claims || claims->count == MOST_CLAIMS)
+        return true;
+    if (fflush(descriptors[fd].stream) != 0)
+        return false;
     struct file *file = row->value;
     int64_t to = lseek(fd, 0, SEEK_CUR), from = to - (int64_t)count;
     int in = open(row->path, O_RDONLY | O_CLOEXEC);
@@ -460,7 +468,7 @@ bool follow_claim_buffer(int fd)
     close(in);
     if (size <= 0)
         return true;
-    claims++;
+    *claims = (struct claims){from == claims->end ? claims->count + 1 : 1, to};
     journal_retract();
     if (file->is_new)
         add_create(row->path, true);

@@ -49,6 +49,8 @@ START_TEST(a_shared_table_keeps_the_rows_of_other_jobs)
     START (1, FRESH) {
         arrive();
         put("older", "a", "1;");
+        for (int line = 0; line < 300; line++)
+            put("log", "a", "a line of the job's own log");
         note(1);
         put("older", "a", "2;");
         put("new", "a", "2;");
