@@ -2,7 +2,7 @@
  *
  * At most one checkpoint is in flight. It is ordered for a step that no worker has reached: the
  * estimated current step plus a margin of about 50 ms. The margin doubles whenever an order reaches
- * a worker too late.
+ * a worker too late, and a long one shrinks again at a commit or a stop.
  *
  * With checkpoints every N steps, the next one is ordered as soon as the previous one ends. That
  * order is withdrawn if another checkpoint becomes due earlier. */
@@ -11,6 +11,7 @@
 #include <assert.h>
 
 static const int64_t margin_us = 50000;
+static const int64_t max_lasting_margin_us = 2000000;
 static const int64_t max_since_report_us = 1000000;
 static const int64_t min_sample_us = 100000;
 static const int64_t max_margin_steps = 1000000;
@@ -29,6 +30,15 @@ static int64_t margin_steps(const struct checkpoint_planner *planner, int64_t ma
 {
     int64_t steps = planner->step_us > 0 ? margins * margin_us / planner->step_us : 0;
     return limited(steps, max_margin_steps) + FIRST_MARGIN_STEPS;
+}
+
+/* A step that a script cannot save counts as a miss too, so the margin would grow for ever. */
+void checkpoint_relax_margin(struct checkpoint_planner *planner)
+{
+    while (planner->miss_factor > 1 &&
+           planner->step_us >
+               max_lasting_margin_us / (margin_steps(planner, 1) * planner->miss_factor))
+        planner->miss_factor /= 2;
 }
 
 /* Estimates the step that the fastest worker is at now. */
@@ -241,6 +251,7 @@ static void settle_flight(struct controller *state)
     if (end->stop_requested && !planner->flight.stops && front_now(&state->plain) > end->stop_step)
         end->stop_step = front_now(&state->plain);
     planner->failures = planner->misses = planner->final_failures = 0;
+    checkpoint_relax_margin(planner);
     interval_observe_cost(&planner->interval, planner->flight.cost_us);
     if (planner->flight.step >= planner->requested_step)
         planner->requested = 0;
@@ -320,6 +331,15 @@ int checkpoint_bad(struct controller *state, const struct controller_event *even
     return restore_remove(&state->plain.checkpoint.committed, event->step) ? 0 : -1;
 }
 
+/* A script cannot save every step. With checkpoints every N steps, one of the next steps stands in
+ * for a missed one, unless the next multiple is near. */
+static bool makes_up_miss(const struct controller_plain *plain)
+{
+    const struct checkpoint_planner *planner = &plain->checkpoint;
+    return planner->misses > 0 && planner->misses <= FAILURE_LIMIT && planner->step_us > 0 &&
+           plain->policy.checkpoint_steps > first_pause_us / planner->step_us;
+}
+
 static bool is_due_now(const struct controller_plain *plain)
 {
     const struct checkpoint_planner *planner = &plain->checkpoint;
@@ -328,7 +348,7 @@ static bool is_due_now(const struct controller_plain *plain)
         return true;
     if (plain->now_us < planner->not_before_us)
         return false;
-    return planner->requested || plain->halt.defers ||
+    return planner->requested || plain->halt.defers || makes_up_miss(plain) ||
            (interval > 0 && plain->now_us - planner->last_us >= interval);
 }
 

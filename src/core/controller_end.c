@@ -92,6 +92,7 @@ void end_ask_stop(struct controller_plain *plain)
     plain->end.stop_requested = 1;
     plain->end.stop_step = plain->best_step;
     plain->checkpoint.failures = plain->checkpoint.misses = 0;
+    checkpoint_relax_margin(&plain->checkpoint);
 }
 
 void end_epoch_opened(struct controller_plain *plain)

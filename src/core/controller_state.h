@@ -190,6 +190,7 @@ void request_take_needs(struct controller *state, const struct program_needs *ne
 
 /* controller_checkpoint.c */
 void checkpoint_epoch_opened(struct controller *state);
+void checkpoint_relax_margin(struct checkpoint_planner *planner);
 void checkpoint_step_complete(struct controller *state, int64_t step);
 /* Keeps a time in which the whole task stood still out of the time of a step. */
 void checkpoint_excuse_pause(struct controller_plain *plain, int64_t pause_us);
