@@ -4,13 +4,24 @@
 slurm_quick_tests = \
 	tests/slurm/dead_nodes.slurm \
 	tests/slurm/batch_host.slurm \
+	tests/slurm/job_spares.slurm \
+	tests/slurm/side_by_side.slurm \
+	tests/slurm/srun_nodes.slurm \
+	tests/slurm/job_habits.slurm \
+	tests/slurm/job_limits.slurm \
 	tests/slurm/srun.slurm \
 	tests/slurm/generated_quick.slurm \
 	tests/slurm/preempted.slurm \
 	tests/slurm/time_limit.slurm \
+	tests/slurm/stops.slurm \
+	tests/slurm/recipe_strikes.slurm \
+	tests/slurm/submit.slurm \
 	tests/slurm/allocation.slurm \
 	tests/slurm/node_loss.slurm \
 	tests/slurm/srun_block.slurm \
+	tests/slurm/last_lines.slurm \
+	tests/slurm/torchrun.slurm \
+	tests/slurm/unhealthy.slurm \
 	tests/slurm/drain.slurm \
 	tests/slurm/world_preempted.slurm \
 	tests/slurm/as_mpirun.slurm \
@@ -27,14 +38,7 @@ slurm_tests = \
 	tests/slurm/trainers.slurm \
 	tests/slurm/script.slurm \
 	tests/slurm/job_strikes.slurm \
-	tests/slurm/last_lines.slurm \
-	tests/slurm/job_spares.slurm \
-	tests/slurm/job_limits.slurm \
-	tests/slurm/side_by_side.slurm \
 	tests/slurm/submitit.slurm \
-	tests/slurm/job_habits.slurm \
-	tests/slurm/srun_nodes.slurm \
-	tests/slurm/recipe_strikes.slurm \
 	tests/slurm/srun_containers.slurm \
 	tests/slurm/tutorial.slurm \
 	tests/slurm/script_grow.slurm \
@@ -42,7 +46,6 @@ slurm_tests = \
 	tests/slurm/grow_limit.slurm \
 	tests/slurm/grow_takeover.slurm \
 	tests/slurm/templates.slurm \
-	tests/slurm/stops.slurm \
 	tests/slurm/lent_launcher.slurm \
 	tests/slurm/site.slurm \
 	tests/slurm/site_limits.slurm \
@@ -52,9 +55,6 @@ slurm_tests = \
 	tests/slurm/pyxis.slurm \
 	tests/slurm/resident.slurm \
 	tests/slurm/step_options.slurm \
-	tests/slurm/submit.slurm \
-	tests/slurm/unhealthy.slurm \
-	tests/slurm/torchrun.slurm \
 	tests/slurm/many_nodes.slurm
 EXTRA_DIST += tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh
 EXTRA_DIST += tests/slurm/recipe_inputs

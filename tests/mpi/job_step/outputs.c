@@ -51,9 +51,24 @@ static void send_warning(void)
     kill(pid, SIGTERM);
 }
 
+/* A stop may save an earlier turn than the last. The next start must then wait as many turns again,
+ * or it would not repeat its steps. The length of $CUES/NAME.turns counts them. */
+static int idles(const char *name, int waits, int turns)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    snprintf(path, sizeof path, "%s/%s.turns", getenv("CUES"), name);
+    if (!waits)
+        return stat(path, &status) == 0 && turns < status.st_size;
+    FILE *file = fopen(path, "a");
+    if (!file || ftruncate(fileno(file), turns + 1) != 0 || fclose(file) != 0)
+        err(1, "%s", path);
+    return 1;
+}
+
 int main(int argc, char **argv)
 {
-    int value = 1, waits = 0;
+    int value = 1, waits = 0, turns = 0;
     MPI_Init(&argc, &argv);
     const char *name = argv[1], *folder = argv[2];
     FILE *input = fopen("input", "r");
@@ -64,9 +79,10 @@ int main(int argc, char **argv)
     printf("line %s: setup\n", name);
     for (int step = 1; step <= STEPS;) {
         ONWARD_STATE {
-            ONWARD_KEEP(step, value);
+            ONWARD_KEEP(step, value, turns);
         }
-        if (waits) {
+        if (step == 6 && idles(name, waits, turns)) {
+            turns++;
             usleep(20000);
             continue;
         }
