@@ -5,6 +5,11 @@
 lab_tests = \
 	tests/lab/resident.lab \
 	tests/lab/forward.lab \
+	tests/lab/quarantine.lab \
+	tests/lab/health_check.lab \
+	tests/lab/cut_off.lab \
+	tests/lab/gang_host.lab \
+	tests/lab/mpich_block.lab \
 	tests/lab/controller_host.lab \
 	tests/lab/cut.lab \
 	tests/lab/cut_host.lab \
@@ -33,7 +38,6 @@ lab_more_tests = \
 	tests/lab/as_mpirun.lab \
 	tests/lab/bad_links.lab \
 	tests/lab/below_min.lab \
-	tests/lab/cut_off.lab \
 	tests/lab/prepare_data.lab \
 	tests/lab/cached.lab \
 	tests/lab/catch_up.lab \
@@ -47,12 +51,9 @@ lab_more_tests = \
 	tests/lab/farm_host.lab \
 	tests/lab/farm_member.lab \
 	tests/lab/frozen_disk.lab \
-	tests/lab/gang_host.lab \
 	tests/lab/gang_nodes.lab \
 	tests/lab/group_link.lab \
 	tests/lab/grow.lab \
-	tests/lab/health_check.lab \
-	tests/lab/quarantine.lab \
 	tests/lab/script_large.lab \
 	tests/lab/script_sick.lab \
 	tests/lab/script_spare.lab \
@@ -67,7 +68,6 @@ lab_more_tests = \
 	tests/lab/lone_worker.lab \
 	tests/lab/lost_daemon.lab \
 	tests/lab/mpich.lab \
-	tests/lab/mpich_block.lab \
 	tests/lab/names.lab \
 	tests/lab/nfs.lab \
 	tests/lab/nfs_job.lab \
