@@ -22,7 +22,8 @@ from torch.distributed.fsdp import MixedPrecisionPolicy, fully_shard
 from torch.utils.checkpoint import checkpoint
 
 import onward
-from onward._torch import memory, transfer
+from onward._runtime.free_memory import read_field
+from onward._torch import transfer
 from onward.sharded import collectives
 
 NOTES, FEATURES, STEPS, FAULTS = sys.argv[1], sys.argv[2].split(","), int(sys.argv[3]), sys.argv[4:]
@@ -136,7 +137,7 @@ seen = ""
 if has("limited"):
     ctypes.CDLL(None).mallopt(-3, 1 << 17)  # M_MMAP_THRESHOLD, since this limit counts the heap's holes, too
     with open("/proc/self/status", encoding="utf-8") as status:
-        most_bytes = (memory._field(status.read(), "VmData") << 10) + 900_000_000
+        most_bytes = (read_field(status.read(), "VmData") << 10) + 900_000_000
     resource.setrlimit(resource.RLIMIT_DATA, (most_bytes, most_bytes))
 task.keep(model=model, optimizer=optimizer, schedule=schedule, seen=seen)
 for _ in task.epochs(10 ** 6):
