@@ -352,6 +352,7 @@ check-slurm: scenario_jobs = 5
 # The tutorial's job must lose a node and recover within its own two minutes, so it runs first and alone.
 check-slurm: lone_logs = tests/slurm/tutorial.log
 check-slurm: scenario_logs = $(slurm_tests:.slurm=.log)
+check-slurm-quick: scenario_jobs = 3
 check-slurm-quick: scenario_logs = $(slurm_quick_tests:.slurm=.log)
 check-slurm check-slurm-quick: all trial heat kept
 	@$(run_scenarios)

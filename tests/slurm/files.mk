@@ -5,7 +5,6 @@ slurm_quick_tests = \
 	tests/slurm/dead_nodes.slurm \
 	tests/slurm/batch_host.slurm \
 	tests/slurm/job_spares.slurm \
-	tests/slurm/side_by_side.slurm \
 	tests/slurm/srun_nodes.slurm \
 	tests/slurm/job_habits.slurm \
 	tests/slurm/job_limits.slurm \
@@ -38,6 +37,7 @@ slurm_tests = \
 	tests/slurm/trainers.slurm \
 	tests/slurm/script.slurm \
 	tests/slurm/job_strikes.slurm \
+	tests/slurm/side_by_side.slurm \
 	tests/slurm/submitit.slurm \
 	tests/slurm/srun_containers.slurm \
 	tests/slurm/tutorial.slurm \
