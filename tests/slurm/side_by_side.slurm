@@ -30,10 +30,11 @@ END
     is_right "$1b" 1
 }
 
-two_lines() { # NAME NODES OPTIONS_OF_B: the first line runs on n0, and the second one loses n1
+two_lines() { # NAME NODES OPTIONS_OF_B [COMMAND]: the first line runs on n0, and the second one loses n1
     submit "$1" -w "$2" --ntasks-per-node=1 -c 2 --open-mode=append <<END
 onward srun --task $1a -N 1 -n 1 -r 0 ./count $1a &
 onward srun --task $1b $3 -r 1 ./count $1b &
+${4:-}
 wait
 END
     counts_on "$1a"
@@ -44,9 +45,10 @@ END
     replace n1
 }
 
-# The free node is the spare, and not the neighbour's.
+# The free node is the spare, and not the neighbour's. A third step waits for that neighbour, and takes no node.
 spare() {
-    two_lines "$1" 'n[0-2]' '-N 1 -n 1'
+    two_lines "$1" 'n[0-2]' '-N 1 -n 1' "until [ -e $1a.steps ]; do sleep 0.2; done; srun -N 1 -n 1 -w n0 true"
+    ! grep 'has no free node' "$1.log" || fail "the free node counts as busy"
     counts_on "$1b"
     rank_on "$1b" n2 >/dev/null || fail "no rank runs on the free node"
     completes 0

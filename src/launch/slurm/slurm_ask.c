@@ -115,7 +115,7 @@ int slurm_ask_hosts(struct hosts *hosts, struct error *error)
 }
 
 /* A large job has more steps than the answer has room for. The launcher is silent meanwhile, so the
- * limit is short. */
+ * limit is short. For a step that waits, Slurm lists all nodes of the job. */
 void slurm_list_steps(const struct places *places, const char *launchers, struct batch_steps *steps)
 {
     static const double limit_s = 4;
@@ -127,6 +127,7 @@ void slurm_list_steps(const struct places *places, const char *launchers, struct
         "/ Name=" SLURM_OWN_STEP "/ { if (value(\"Name=" SLURM_OWN_STEP
         "\") != task) print \"!other\"; next }\n"
         "index(own, \" \" value(\"SrunHost:Pid=[^ ]*:\") \" \") { print \"!own\"; next }\n"
+        "/ State=PENDING / { print \"!other\"; next }\n"
         "{ print \"!other\"; print value(\"NodeList=\") }' | LC_ALL=C sort -u";
     const char *const command[] = {"sh", "-c", script, "sh", slurm_job_name(), launchers, NULL};
     char *rest;
