@@ -47,7 +47,9 @@ END
 
 # The free node is the spare, and not the neighbour's. A third step waits for that neighbour, and takes no node.
 spare() {
-    two_lines "$1" 'n[0-2]' '-N 1 -n 1' "until [ -e $1a.steps ]; do sleep 0.2; done; srun -N 1 -n 1 -w n0 true"
+    # In the job script itself, a later srun would make onward requeue the job for the lost node.
+    echo "until [ -e $1a.steps ]; do sleep 0.2; done; srun -N 1 -n 1 -w n0 true" >third
+    two_lines "$1" 'n[0-2]' '-N 1 -n 1' 'sh third'
     ! grep 'has no free node' "$1.log" || fail "the free node counts as busy"
     counts_on "$1b"
     rank_on "$1b" n2 >/dev/null || fail "no rank runs on the free node"
