@@ -201,10 +201,10 @@ static int restore_file(const char *path, const struct output *output)
     if (source && !bring_back(&file, source))
         return error_set_errno(&files.error, ONWARD_ERR_IO, errno,
                                "putting back %.300s, with its bytes in %.300s", path, source);
-    if (source && output->host && (output->flags & OUTPUT_LOG) && files.is_script &&
+    if (source == file.copy_path && (output->flags & OUTPUT_LOG) && files.is_script &&
         job_may_have_lost_node())
         files_warn(path,
-                   "lies on a node's own disk, and may lack the last lines before the failure");
+                   "has come back from a copy, and may lack the last lines before the failure");
     if (!files_follow(path))
         files_find_memory_folders();
     if (source)

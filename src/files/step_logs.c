@@ -13,7 +13,7 @@
 enum { MOST_LOOKS = 200, LOOK_NS = 5000000 };
 
 struct log {
-    int pipe;        /* to a tee that writes the log on this node's own disk, or 0 */
+    int pipe;        /* to a tee that writes the log, or 0 */
     bool is_emptied; /* by the line, each time that it starts */
     bool is_marked;
 };
@@ -36,7 +36,7 @@ static void add_log(const struct stream_file *file, int fd, bool restores)
                           : NULL;
     if (!log)
         return;
-    log->pipe = file->pid != files.pid && entry_host(file->path) ? fd : 0;
+    log->pipe = file->pid != files.pid ? fd : 0;
     log->is_emptied = !file->appends || path_exists(by_name);
     if (!restores && !log->is_emptied)
         mirror_look_for_given(file->path);
@@ -59,7 +59,7 @@ void step_logs_begin(bool restores)
         step_logs_note();
 }
 
-/* The copy is all that is left of the log if the node is lost. */
+/* The copy is all that is left of the log if its disk is lost, or if the script empties it. */
 static void await_tee(int pipe)
 {
     struct stat status;

@@ -109,7 +109,7 @@ void repeated_output_begin(bool restores)
         stream_files_find(STDOUT_FILENO + i, &found);
         output.streams[i].shown = restores ? read_shown(&found, STDOUT_FILENO + i) : NULL;
         for (int k = 0; k < found.count; k++)
-            if (entry_host(found.at[k].path) || (output.begins_anew && found.has_reader))
+            if (!output.begins_anew || found.has_reader || entry_host(found.at[k].path))
                 path_join(output.streams[i].own_log, found.at[k].path, "");
     }
     files_unlock(); /* A fork takes the lock. */
@@ -211,7 +211,7 @@ static int64_t measure_own_log(const struct stream *stream)
     return *stream->own_log && stat(stream->own_log, &status) == 0 ? status.st_size : -1;
 }
 
-/* A log that was lost with its node has come back as it was at the newest note. */
+/* A log comes back as it was at the newest note, if its node was lost or the script emptied it. */
 static void fill_own_logs(void)
 {
     bool lacks_lines[STREAMS];

@@ -2,7 +2,8 @@
  *
  * It reads the file `input', if there is one.
  * If $CUES/NAME.stop exists, the job script gets Slurm's warning in step 5, and the program waits
- * for its stop. If $CUES/NAME.kill exists, the program dies in step 8. */
+ * for its stop. If $CUES/NAME.kill exists, the program dies in step 8.
+ * With $CUES/NAME.crash it dies in step 11 with the launcher and the script, as on a lost node. */
 #include <err.h>
 #include <limits.h>
 #include <mpi.h>
@@ -89,6 +90,8 @@ int main(int argc, char **argv)
         printf("line %s: step %d begins\n", name, step);
         fflush(stdout);
         if (step == 8 && takes_cue(name, "kill"))
+            raise(SIGKILL);
+        if (step == 11 && takes_cue(name, "crash") && !system("pkill -KILL -s $SLURM_TASK_PID"))
             raise(SIGKILL);
         value = value * 3 + step;
         fprintf(log, "%d %d\n", step, value);
