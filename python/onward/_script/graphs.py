@@ -5,6 +5,7 @@ from typing import Any, Callable, List, Optional
 
 import torch
 
+from .._variables import origins
 from . import place
 
 Event = Callable[[], None]
@@ -14,9 +15,9 @@ class Graphs:
     """`before_kernels` is called before a capture, in which nothing may wait for the GPU, and before a replay
     that may write the weights."""
 
-    def __init__(self, before_kernels: Event) -> None:
+    def __init__(self, where: place.Place, before_kernels: Event) -> None:
         self.captured: Optional[List[Event]] = None  # what the running capture has met
-        self._before_kernels = before_kernels
+        self._place, self._before_kernels = where, before_kernels
         self._events: Any = weakref.WeakKeyDictionary()  # of each graph
         self._writers: Any = weakref.WeakSet()
         self._graph: Any = None
@@ -48,6 +49,8 @@ class Graphs:
         call()
         self._graph, self.captured = graph, []
         self._events[graph] = self.captured
+        if len(self._place.stack) == 1:
+            origins.made_outside_loops[id(graph)] = graph
 
     def _end(self, _graph: Any, call: Callable[[], Any]) -> None:
         self._graph = self.captured = None

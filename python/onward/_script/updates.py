@@ -39,7 +39,7 @@ class Updates:
         self._seen_sites: Set[str] = set()  # of the innermost loops around gradients
         self._unfollowed: Optional[List[Any]] = None  # the frames in such loops at the last look
         self._looks_left = 0
-        self._graphs = Graphs(lambda: self.before_update())
+        self._graphs = Graphs(where, lambda: self.before_update())
         self._hook()
 
     def weights(self) -> List[Any]:

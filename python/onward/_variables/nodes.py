@@ -152,6 +152,8 @@ class Nodes:
 
     def _keep(self, value: Any) -> Any:
         """Is for an object without state that counts, which a restore cannot make."""
+        if id(value) in origins.made_outside_loops:
+            return ["keep", name_class(type(value))]  # A restore warns if it finds none at this spot.
         return KEEP if self._has_precedent(value) or self._is_made_again() else self._name(value, _LATE)
 
     def _is_source(self, value: Any) -> bool:

@@ -1,9 +1,12 @@
 """Reads in the source where a variable is assigned, and how it is used."""
 import ast
 import functools
+import weakref
 from typing import Any, Dict, List, NamedTuple, Set
 
 _SCOPES = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Lambda)
+# By their ids. The source does not show when a method runs, so a hook notes these objects.
+made_outside_loops: "weakref.WeakValueDictionary[int, Any]" = weakref.WeakValueDictionary()
 
 
 class Store(NamedTuple):
