@@ -1,6 +1,6 @@
 /* session.c - creates and removes mpirun's session directory. The launcher holds a lock on the
  * directory until it exits or dies. An unlocked directory was therefore left by a killed
- * launcher. */
+ * launcher, unless a daemon uses it. */
 #include "host/session.h"
 
 #include <dirent.h>
@@ -21,7 +21,7 @@
 #define PREFIX "onward-prte."
 #define PRRTE_PREFIX "prted."
 
-enum { MAX_ATTEMPTS = 20 };
+enum { MAX_ATTEMPTS = 20, COMMAND_BYTES = 1 << 16 };
 
 static int try_lock(const char *path)
 {
@@ -42,12 +42,32 @@ static bool is_of_user(const char *path)
     return lstat(path, &status) == 0 && status.st_uid == geteuid();
 }
 
+/* A daemon of Open MPI 4 makes a directory of the same name on its own host, and takes no lock. */
+static bool is_used_by_daemon(const char *path)
+{
+    char command[COMMAND_BYTES];
+    const char *name = strrchr(path, '/');
+    DIR *processes = opendir("/proc");
+    if (!processes)
+        return true;
+    bool is_used = false;
+    for (const struct dirent *entry; !is_used && (entry = readdir(processes)) != NULL;) {
+        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+        is_used = pid > 0 && process_is_called(pid, "orted") &&
+                  memmem(command, process_read_file(pid, "cmdline", command, sizeof command), name,
+                         strlen(name));
+    }
+    closedir(processes);
+    return is_used;
+}
+
 static void remove_stale(const char *path)
 {
     int fd = try_lock(path);
     if (fd < 0)
         return;
-    file_remove_tree(path);
+    if (!is_used_by_daemon(path))
+        file_remove_tree(path);
     close(fd);
 }
 

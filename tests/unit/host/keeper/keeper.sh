@@ -119,6 +119,16 @@ chown $(($(id -u) + 1)) "$foreign" 2>/dev/null || foreign= # only root can give 
 export TMPDIR="$work"; start; ask sweep '"before":1'; finish
 [ ! -e "$mine" ] || fail "the session directory of a dead daemon is left"
 [ -z "$foreign" ] || [ -e "$foreign" ] || fail "the directory of another user was removed"
+# A daemon of Open MPI 4 makes the launcher's session directory on its own host, where nobody locks it.
+mkdir "$work/onward-prte.in-use" "$work/onward-prte.unused"
+cp /bin/sh "$work/orted"
+mkfifo "$work/life"
+"$work/orted" -c 'read -r _ <"$0"' "$work/life" -mca orte_tmpdir_base "$work/onward-prte.in-use" &
+exec 9>"$work/life"
+start; ask sweep '"before":1'; finish
+[ -e "$work/onward-prte.in-use" ] || fail "the session directory of a running daemon was removed"
+[ ! -e "$work/onward-prte.unused" ] || fail "a session directory without a daemon is left"
+exec 9>&-
 out=$("$keeper" 2>&1); [ $? = 2 ] || fail "a start by hand: expected exit status 2"
 [ -z "$(ls -A "$work/t")" ] || fail "the keeper left a file"
 
