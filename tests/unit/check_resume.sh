@@ -47,7 +47,7 @@ expect() {
     seen="$status: $(xargs <build/targets)"
     [ "$seen" = "$expected" ] || fail "$*: saw '$seen', expected '$expected'"
 }
-first='check check-slurm check-lab early' rest='check-gpu early check-gpu check-wheel'
+first='check check-generated check-slurm check-lab early' rest='check-gpu early check-gpu check-wheel'
 
 expect 2 '' scripts/check --all --resume
 expect 0 "$first $rest" scripts/check --all
@@ -60,7 +60,7 @@ expect 2 '' scripts/check --all --part none
 expect 1 check-lab SKIPPING=check-lab scripts/check --all --part lab
 expect 0 check-slurm SKIPPING=check-slurm scripts/check --all --part slurm
 expect 0 check-lab scripts/check --all --resume --part lab
-expect 0 "check early $rest" scripts/check --all --resume
+expect 0 "check check-generated early $rest" scripts/check --all --resume
 tail -n 1 build/output | grep -q ' 0 failed, 1 skipped' || fail "expected the skip of the first part"
 
 expect 137 "$first" FAILING=check-lab INTERRUPTED=check-gpu scripts/check --all
