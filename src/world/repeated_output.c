@@ -19,8 +19,9 @@
 enum { STREAMS = 2, LAST_WORDS_BYTES = 4096 };
 
 struct stream {
-    char own_log[PATH_MAX]; /* a log that may have lost lines which were shown, or "" */
-    off_t unlogged;         /* where the lines behind the newest note begin in `muted` */
+    /* the logs that may have lost lines which were shown; the other places have "" */
+    char own_logs[STREAM_MOST_FILES][PATH_MAX];
+    off_t unlogged; /* where the lines behind the newest note begin in `muted` */
     int real, muted;
     off_t held;  /* where the interrupted step's lines begin in `muted` */
     char *shown; /* the end of the log, or NULL */
@@ -30,9 +31,10 @@ static struct {
     enum { SHOWN, MUTED, HELD } state;
     struct mark {
         int64_t step;
-        int64_t is_stopped;                       /* No line of a later step has been shown. */
-        int64_t noted_step, noted_sizes[STREAMS]; /* of the own logs, as the mirror has them */
-    } * mark;                                     /* in a mapped file; NULL outside of a job */
+        int64_t is_stopped; /* No line of a later step has been shown. */
+        int64_t noted_step;
+        int64_t noted_sizes[STREAMS][STREAM_MOST_FILES]; /* of the own logs in the mirror */
+    } * mark; /* in a mapped file; NULL outside of a job */
     /* Without a state the program may compute something else, so all its lines are compared. */
     bool begins_anew;
     struct stream streams[STREAMS];
@@ -110,7 +112,7 @@ void repeated_output_begin(bool restores)
         output.streams[i].shown = restores ? read_shown(&found, STDOUT_FILENO + i) : NULL;
         for (int k = 0; k < found.count; k++)
             if (!output.begins_anew || found.has_reader || entry_host(found.at[k].path))
-                path_join(output.streams[i].own_log, found.at[k].path, "");
+                path_join(output.streams[i].own_logs[k], found.at[k].path, "");
     }
     files_unlock(); /* A fork takes the lock. */
     own_transcript_begin();
@@ -125,9 +127,9 @@ void repeated_output_begin(bool restores)
 }
 
 /* Returns the part of the log behind the last line of the step before the interrupted one. */
-static const char *find_anchor(const struct stream *stream)
+static const char *find_anchor(const struct stream *stream, const char *log_tail)
 {
-    const char *behind = stream->shown;
+    const char *behind = log_tail;
     char *before = shown_read(stream->muted, stream->held - LAST_WORDS_BYTES, stream->held);
     const char *end = before && *before ? memrchr(before, '\n', strlen(before) - 1) : NULL;
     const char *line = end ? end + 1 : before;
@@ -138,12 +140,13 @@ static const char *find_anchor(const struct stream *stream)
 }
 
 /* Returns where the held lines begin that the log lacks. */
-static off_t skip_shown(const struct stream *stream)
+static off_t skip_shown(const struct stream *stream, const char *log_tail)
 {
-    char *held = stream->shown && (!output.mark->is_stopped || output.begins_anew)
+    char *held = log_tail && (!output.mark->is_stopped || output.begins_anew)
                      ? shown_read(stream->muted, stream->held, stream->held + SHOWN_TAIL_BYTES)
                      : NULL;
-    off_t offset = stream->held + (held ? (off_t)shown_length(held, find_anchor(stream)) : 0);
+    off_t offset =
+        stream->held + (held ? (off_t)shown_length(held, find_anchor(stream, log_tail)) : 0);
     free(held);
     return offset;
 }
@@ -169,20 +172,49 @@ static void unmute(struct stream *stream, int fd, off_t from)
     free(stream->shown);
 }
 
-/* The log of a tee has begun anew, while the job's log still has the lines that are left out. */
-static void fill_new_log(const struct stream *stream)
+static void append_to_log(const char *path, const char *text)
 {
-    char *skipped = shown_read(stream->muted, 0, skip_shown(stream)),
-         *logged = read_tail(stream->own_log);
-    bool lacks =
-        skipped && logged && !memmem(logged, strlen(logged), skipped, strcspn(skipped, "\n"));
-    int log = lacks ? open(stream->own_log, O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
+    int log = text ? open(path, O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
     if (log >= 0) {
-        write_all(log, skipped, strlen(skipped)); /* tee reports a full disk. */
+        write_all(log, text, strlen(text)); /* tee reports a full disk. */
         close(log);
     }
+}
+
+/* The logs of a tee have begun anew, while the job's log still has the lines that are left out.
+ * Returns where those lines end. */
+static off_t fill_new_logs(const struct stream *stream)
+{
+    off_t end = skip_shown(stream, stream->shown);
+    char *skipped = shown_read(stream->muted, 0, end);
+    for (int k = 0; skipped && k < STREAM_MOST_FILES; k++) {
+        char *logged = read_tail(stream->own_logs[k]);
+        if (logged && !memmem(logged, strlen(logged), skipped, strcspn(skipped, "\n")))
+            append_to_log(stream->own_logs[k], skipped);
+        free(logged);
+    }
     free(skipped);
-    free(logged);
+    return end;
+}
+
+/* One log of a tee may have lines of the interrupted step that another has lost. Gives them to all,
+ * and returns where the lines begin that none has. */
+static off_t align_logs(const struct stream *stream)
+{
+    off_t end = skip_shown(stream, stream->shown), ends[STREAM_MOST_FILES] = {end};
+    int count = 1;
+    for (; count < STREAM_MOST_FILES && *stream->own_logs[count]; count++) {
+        char *logged = read_tail(stream->own_logs[count]);
+        ends[count] = skip_shown(stream, logged);
+        end = ends[count] > end ? ends[count] : end;
+        free(logged);
+    }
+    for (int k = 0; k < count; k++) {
+        char *lost = ends[k] < end ? shown_read(stream->muted, ends[k], end) : NULL;
+        append_to_log(stream->own_logs[k], lost);
+        free(lost);
+    }
+    return end;
 }
 
 static void show(void)
@@ -194,38 +226,42 @@ static void show(void)
     for (int i = 0; i < STREAMS; i++) {
         struct stream *stream = &output.streams[i];
         off_t last = lseek(stream->muted, 0, SEEK_END) - LAST_WORDS_BYTES;
-        if (output.begins_anew)
-            fill_new_log(stream);
         unmute(stream, STDOUT_FILENO + i,
-               output.state == HELD || output.begins_anew ? skip_shown(stream)
-               : last > 0                                 ? last
-                                                          : 0);
+               output.begins_anew     ? fill_new_logs(stream)
+               : output.state == HELD ? align_logs(stream)
+               : last > 0             ? last
+                                      : 0);
     }
     files_unlock();
     output.state = SHOWN;
 }
 
-static int64_t measure_own_log(const struct stream *stream)
+static void measure_own_logs(int64_t sizes[STREAMS][STREAM_MOST_FILES])
 {
     struct stat status;
-    return *stream->own_log && stat(stream->own_log, &status) == 0 ? status.st_size : -1;
+    for (int i = 0; i < STREAMS; i++)
+        for (int k = 0; k < STREAM_MOST_FILES; k++) {
+            const char *path = output.streams[i].own_logs[k];
+            sizes[i][k] = *path && stat(path, &status) == 0 ? status.st_size : -1;
+        }
 }
 
 /* A log comes back as it was at the newest note, if its node was lost or the script emptied it. */
 static void fill_own_logs(void)
 {
-    bool lacks_lines[STREAMS];
+    int64_t sizes[STREAMS][STREAM_MOST_FILES];
     files_lock();
+    measure_own_logs(sizes); /* Both streams may end in one log, which grows below. */
     for (int i = 0; i < STREAMS; i++)
-        lacks_lines[i] = measure_own_log(&output.streams[i]) == output.mark->noted_sizes[i];
-    for (int i = 0; i < STREAMS; i++) {
-        int log =
-            lacks_lines[i] ? open(output.streams[i].own_log, O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
-        if (log >= 0) {
-            pour(&output.streams[i], output.streams[i].unlogged, log);
-            close(log);
+        for (int k = 0; k < STREAM_MOST_FILES; k++) {
+            const struct stream *stream = &output.streams[i];
+            bool lacks_lines = sizes[i][k] >= 0 && sizes[i][k] == output.mark->noted_sizes[i][k];
+            int log = lacks_lines ? open(stream->own_logs[k], O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
+            if (log >= 0) {
+                pour(stream, stream->unlogged, log);
+                close(log);
+            }
         }
-    }
     files_unlock();
 }
 
@@ -234,8 +270,7 @@ void repeated_output_note(int64_t step)
     if (!output.mark || output.state == MUTED)
         return;
     output.mark->noted_step = step;
-    for (int i = 0; i < STREAMS; i++)
-        output.mark->noted_sizes[i] = measure_own_log(&output.streams[i]);
+    measure_own_logs(output.mark->noted_sizes);
 }
 
 /* After a stop no step was interrupted, so the next one is not held back. */
