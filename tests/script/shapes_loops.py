@@ -100,6 +100,22 @@ def generator_that_loads_ahead():
     return generator_with_epochs(loading_ahead, 0.1)
 
 
+def generator_labels_with_untrained_models():
+    def run():
+        nonlocal model, optimizer
+        for model, optimizer in pairs:
+            with torch.no_grad():
+                labels = table + model(table)
+            for x in [each.clone() for each in labels.split(4)]:
+                yield update(model, optimizer, x)
+
+    model, optimizer, pairs, table = None, None, [begin() for _ in range(4)], torch.randn(36, 4)
+    seen = []
+    for each in run():
+        seen.append(each)
+    return model, seen
+
+
 def generator_in_list():
     def run():
         for _ in range(4):

@@ -14,7 +14,7 @@ SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_fo
     steps_by_map lasting_workers_by_next labels_from_a_changing_model late_expressions
     expression_for_three_epochs expressions_share_a_generator zip_of_endless_loaders
     zip_of_endless_workers lasting_workers_and_late_optimizer logger_for_a_while
-    lasting_workers_in_a_generator""".split()
+    lasting_workers_in_a_generator generator_labels_with_untrained_models""".split()
 
 
 @pytest.mark.parametrize("shape", SHAPES)

@@ -120,6 +120,11 @@ class Place:
         return self._is_skipping
 
     @property
+    def is_in_generator(self) -> bool:
+        """Whether a running loop is of a generator that yields to another loop."""
+        return any(loop.site in self._lasting_sites for loop in self.stack)
+
+    @property
     def step(self) -> int:
         return self._count_steps()
 
