@@ -100,20 +100,46 @@ def generator_that_loads_ahead():
     return generator_with_epochs(loading_ahead, 0.1)
 
 
-def generator_labels_with_untrained_models():
+def generator_labels_with_untrained_models(delegates=False):
+    def train(batches):
+        for x in batches:
+            yield update(model, optimizer, x)
+
     def run():
         nonlocal model, optimizer
         for model, optimizer in pairs:
             with torch.no_grad():
                 labels = table + model(table)
-            for x in [each.clone() for each in labels.split(4)]:
-                yield update(model, optimizer, x)
+            batches = [each.clone() for each in labels.split(4)]
+            if delegates:
+                yield from train(batches)
+            else:
+                for loss in train(batches):
+                    yield loss
 
     model, optimizer, pairs, table = None, None, [begin() for _ in range(4)], torch.randn(36, 4)
     seen = []
     for each in run():
         seen.append(each)
     return model, seen
+
+
+def generator_delegates_its_epochs():
+    return generator_labels_with_untrained_models(True)
+
+
+def generator_fills_a_table():
+    def run():
+        for _ in range(4):
+            for x in DataLoader(Items(36), 4, shuffle=True):
+                losses[len(seen)] = update(model, optimizer, x)
+                yield len(seen)
+
+    model, optimizer = begin()
+    losses, seen = 36 * [None], []
+    for each in run():
+        seen.append(each)
+    return model, losses
 
 
 def generator_in_list():

@@ -14,7 +14,8 @@ SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_fo
     steps_by_map lasting_workers_by_next labels_from_a_changing_model late_expressions
     expression_for_three_epochs expressions_share_a_generator zip_of_endless_loaders
     zip_of_endless_workers lasting_workers_and_late_optimizer logger_for_a_while
-    lasting_workers_in_a_generator generator_labels_with_untrained_models""".split()
+    lasting_workers_in_a_generator generator_labels_with_untrained_models
+    generator_delegates_its_epochs""".split()
 
 
 @pytest.mark.parametrize("shape", SHAPES)
@@ -37,6 +38,13 @@ def test_comes_back_twice(task, shape):
 @pytest.mark.parametrize("shape", ["generator_with_epochs", "generator_that_loads_ahead"])
 def test_generator_comes_back_into_its_first_epoch(task, shape):
     comes_back(task, f"shapes_loops.{shape}", repeated_steps=8, apart=99, early=(2, 3, 5, 9, 10))
+
+
+def test_generator_comes_back_to_its_last_step(task):
+    made = task("shapes_loops.generator_fills_a_table")
+    expected = made.run_plain()
+    made.start(saves=lambda step: step == 36, stop=36)
+    assert made.start(36).result.get("value") == expected["value"]
 
 
 def test_head_gets_layers_that_no_light_copy_can_hold(task):

@@ -16,12 +16,9 @@ from .state import Copy
 from .transfer import to_host
 
 
-def _tensors(module: Any) -> List[Any]:
-    return [*module.parameters(), *module.buffers()]
-
-
 def _storages(module: Any) -> List[Any]:
-    pieces = [getattr(each, "ds_tensor", getattr(each, "_local_tensor", each)) for each in _tensors(module)]
+    tensors = (*module.parameters(), *module.buffers())
+    pieces = [getattr(each, "ds_tensor", getattr(each, "_local_tensor", each)) for each in tensors]
     return [each.untyped_storage() if memory.has_storage(each) else None for each in pieces]
 
 
@@ -53,11 +50,8 @@ def note(where: Place, copy_models: Callable[[], Copy], is_constant: Callable[[A
     """Returns a copy that fills as the head runs, each time within working()."""
     copy, known = Copy({"calls": []}, []), set()
 
-    def keep(tensor: Any, storage: Any) -> Optional[int]:
-        # A new start lets a generator train one step with this turn's model before it comes to the head.
-        is_frozen = isinstance(tensor, torch.nn.Parameter) and not tensor.requires_grad
-        is_left_alone = is_frozen or not where.is_in_generator
-        if storage is None or storage._cdata in known or is_left_alone and is_constant(storage):
+    def keep(storage: Any) -> Optional[int]:
+        if storage is None or storage._cdata in known or is_constant(storage):
             return None
         known.add(storage._cdata)
         copy.blobs.append(to_host(memory.storage_bytes(storage)))
@@ -67,8 +61,8 @@ def note(where: Place, copy_models: Callable[[], Copy], is_constant: Callable[[A
         with working():
             if not copy.tree["calls"]:
                 copy.tree["variables"], copy.blobs[:] = copy_models()
-            copy.tree["calls"].append([[each.training for each in module.modules()],
-                                       list(map(keep, _tensors(module), _storages(module)))])
+            copy.tree["calls"].append(
+                [[each.training for each in module.modules()], list(map(keep, _storages(module)))])
 
     _watch(where, meet)
     return copy

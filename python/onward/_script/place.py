@@ -11,7 +11,7 @@ the generator's own loop, where all variables are in running frames.
 import sys
 import threading
 import time
-from typing import Any, Callable, Dict, Iterator, List, Optional, Set
+from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple
 
 from . import way
 from .way import Action, Course, Event, Way
@@ -51,6 +51,7 @@ class Loop:
     top_copy: Any = None  # a light copy from the top of this turn
     head_copy: Any = None  # the weights that this turn has used before its first step
     handed: Any = None  # yields.py: the items that a generator's loop has given to code of C
+    delegating_ids: Tuple[int, ...] = ()  # of the frames that pass its items on with `yield from`
     first_step_turn: Optional[int] = None
     has_gradient = has_inner_steps = is_doubted = False
     turn = -1
@@ -120,11 +121,6 @@ class Place:
         return self._is_skipping
 
     @property
-    def is_in_generator(self) -> bool:
-        """Whether a running loop is of a generator that yields to another loop."""
-        return any(loop.site in self._lasting_sites for loop in self.stack)
-
-    @property
     def step(self) -> int:
         return self._count_steps()
 
@@ -184,8 +180,6 @@ class Place:
 
     def _turns(self, loop: Loop) -> Iterator[Any]:
         while self.top():
-            if self.way and self.way.is_resumed_goal(loop) and loop.pulls:
-                self._restorer.prepare_pull(loop)
             try:
                 box = [loop.pulls.take(loop.iterator) if loop.pulls else next(loop.iterator)]
             except StopIteration:
@@ -272,10 +266,16 @@ class Place:
                       or loops[0].first_step_turn is not None):
             self.suspended[loops[0]] = self._updates
             self._lasting_sites.update(loop.site for loop in loops if is_lasting)
+            for loop in loops:
+                loop.delegating_ids = tuple(map(id, frames))
         del self.stack[first:]
         return loops
 
     def resume(self, loops: List[Loop]) -> None:
+        """A generator that has trained skips at once to a saved place in it. A further step would meet its
+        old item with the variables of a later turn, which the script has never done."""
+        skips = is_on() and self.way and loops and loops[-1].first_step_turn is not None \
+            and self.way.holds_item_back(self.stack) and not self.has_uncounted_update()
         for loop in loops:
             self.suspended.pop(loop, None)
             if is_on():
@@ -283,6 +283,8 @@ class Place:
                 self.stack.append(loop)
                 if self.way:
                     self.way.aim(self.stack)
+        if skips and self.way:
+            self.way.choose(self.stack)
 
     # ---- the first time
 

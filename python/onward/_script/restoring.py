@@ -6,7 +6,6 @@ from typing import Any, Callable, Dict, Iterator, List, Optional
 
 from .._variables.restore import Mismatch
 from . import files, heads, model
-from .data import generators
 from .data.iterators import Iterators
 from .place import Loop, Place
 from .spill import Spill
@@ -60,15 +59,6 @@ class Restorer:
             files.repeat_waypoint(None)
             pulls = self._state.read_pulls(loop, self._unpack(copy) if copy else self._full_copy())
             self._iterators.skip(loop, pulls, loop.goal["turn"])
-
-    def prepare_pull(self, loop: Loop) -> None:
-        """A generator goes on with the random numbers of an outer loop's later turn. The item that it takes
-        now may load a batch ahead, which outlasts the restore."""
-        with self._finding_way():
-            saved, record = self._state.read_pulls(loop, self._full_copy()), loop.pulls.records[0]
-            note = saved and dict(saved["notes"]).get(record.count)
-            if note:
-                generators.write(record.list_generators(), note[1])
 
     def load_top(self, copy: Any, head_copy: Any) -> None:
         def load_young_models() -> None:

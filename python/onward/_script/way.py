@@ -95,19 +95,16 @@ class Way:
             advance(stack[barrier + 1], Event.CHOSEN)
 
     def _find_barrier(self, stack: List[Any]) -> Optional[int]:
-        """A jump out of a generator would end it. So a generator that has to last goes on until it yields."""
+        """A jump out of a generator would end it. So a generator that has to last goes on until it yields.
+        One that the chosen loop drains with `yield from` would end in this turn anyway."""
         chosen = next(filter(is_chosen, stack), None)
         return max((depth for depth, loop in enumerate(stack) if chosen and depth > stack.index(chosen)
-                    and loop.site in self._lasting_sites and loop.frame is not chosen.frame), default=None)
+                    and loop.site in self._lasting_sites and loop.frame is not chosen.frame
+                    and id(chosen.frame) not in loop.delegating_ids), default=None)
 
     def find_target(self, stack: List[Any]) -> Any:
         """Returns the loop at whose next top the script has to go on, or None."""
         return next(filter(is_chosen, stack[(self._find_barrier(stack) or 0) + 1:]), None)
-
-    def is_resumed_goal(self, loop: Any) -> bool:
-        """Whether the place is in this loop of a generator, which has trained already."""
-        return loop.goal is self.goals[-1] and loop.site in self._lasting_sites \
-            and loop.first_step_turn is not None
 
     def holds_item_back(self, stack: List[Any]) -> bool:
         """Whether a generator's item would take the innermost loop past the turn that the place is in."""
