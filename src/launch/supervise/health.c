@@ -79,9 +79,11 @@ static bool has_enough_without(const struct health *health, uint32_t host, uint3
             (task->supervisor.starts == 0 || health->look_s == 0 || supervisor_host_answers(other)))
             slots += other->slots;
     }
-    /* The job could not avoid the host, and another allocation would be no better. */
-    if (task->supervisor.starts == 0 && task->settings->job.requeues &&
-        task->settings->waits_for_members &&
+    /* Ranks that need the host would stand still, unless the batch system brings another one. A job
+     * that begins on the host could not avoid it, so its next allocation would be no better. */
+    bool is_replaced = task->settings->job.nodes.most > 0 ||
+                       (task->settings->job.requeues && task->supervisor.starts > 0);
+    if (task->settings->waits_for_members && !is_replaced &&
         (hosts < health->least_hosts || slots < task->supervisor.policy.min_workers))
         return false;
     return slots > 0 && (slots >= task->supervisor.policy.min_workers ||
