@@ -20,7 +20,7 @@ int64_t monitor_newest_step(const struct monitor *monitor)
     int64_t step = monitor->task->watch.status.step;
     int64_t beaten =
         monitor->task->settings->plain ? -1 : beats_newest_step(monitor->detector.beats);
-    int64_t lost = monitor->losses.count > 0 ? monitor->losses.step : -1;
+    int64_t lost = monitor->timing.has_loss ? monitor->losses.step : -1;
     step = beaten > step ? beaten : step;
     return lost > step ? lost : step;
 }
@@ -56,6 +56,8 @@ void monitor_see_event(struct monitor *monitor, const json_t *event)
         monitor->timing.has_epoch = true;
         monitor->timing.restores_until_s = 0;
         monitor_see_status(monitor);
+    } else if (what && !strcmp(what, "lost")) {
+        monitor->timing.has_loss = true;
     } else if (what && !strcmp(what, "restore")) {
         monitor->timing.restores_until_s = until_s;
     } else if (what && !strcmp(what, "leave")) {

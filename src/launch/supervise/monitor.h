@@ -20,6 +20,7 @@ struct timing {
     double leaves_until_s;
     double restores_until_s; /* Until then, silence is allowed while the state is restored. */
     bool has_epoch;          /* the first lineup of this incarnation is known */
+    bool has_loss;           /* this incarnation has logged a loss */
 };
 
 /* The time from the start of mpirun until the program has opened its task at each rank. That may
@@ -87,8 +88,8 @@ double monitor_start_limit_s(const struct monitor *monitor);
  * process is known to be late. */
 void monitor_describe_late(const struct monitor *monitor, char *text, size_t text_bytes);
 
-/* Returns the newest step that is known to be complete. The status is written only twice a second,
- * so heartbeats and loss events may know a later step. */
+/* Returns the newest step that this incarnation is known to have completed. The status is written
+ * only twice a second, so heartbeats and loss events may know a later step. */
 int64_t monitor_newest_step(const struct monitor *monitor);
 
 /* Derives the task's end from the members' reports, when mpirun has exited and the run directory

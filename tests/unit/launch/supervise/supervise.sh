@@ -26,6 +26,7 @@ says '3 losses there, the last of worker 1 (subtasks 4 to 7), host n7'
 run poison 1; relaunches 1
 says 'subtask 3 of step 5 ended 3 workers: the last was worker 1 on host n7'; state failed
 run poison-gone 0 --max-restarts 5; relaunches 3
+run goes-back 0; says 'at step 9: starting again'; says 'at step 5: starting again'
 run late-epoch 0
 [ "$(grep -n '^2 workers from step 5' "$work/err" | cut -d: -f1)" -lt "$(grep -n '^step [56]/20' "$work/err" | head -n 1 | cut -d: -f1)" ] ||
     fail "late-epoch: how it stands was said before who works"
