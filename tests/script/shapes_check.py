@@ -46,6 +46,14 @@ def ordinary():
     return model
 
 
+def backward_raises():
+    model, _ = begin()
+    for _ in range(STEPS):
+        loss = model(torch.randn(4, 4)).square().mean()
+        loss.backward()
+        loss.backward()
+
+
 def loss_is_seen_twice():
     """As under a CUDA graph, only the first steps of a process show their loss."""
     model, optimizer = begin()

@@ -142,6 +142,11 @@ def test_journal_of_an_earlier_release_is_compared(task):
     assert "step 21: its loss" in made.start(20, HIDDEN="loss").difference
 
 
+def test_error_below_a_hook_is_not_placed_in_onward(task):
+    _, text = task("shapes_check.backward_raises").start().failure
+    assert text.startswith("the script raises RuntimeError in ") and "/torch/autograd/" in text
+
+
 def test_error_in_a_restore_is_told_as_such(task, monkeypatch):
     made = task("shapes_check.ordinary")
     made.start(HIDDEN="raises")

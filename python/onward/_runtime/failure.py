@@ -32,6 +32,13 @@ def summary(kind: Type[BaseException], error: BaseException, trace: Optional[typ
     return (text if len(text) <= 200 else f"{text[:120]} ... {text[-75:]}") + place
 
 
+def place_in_program(error: Optional[BaseException]) -> str:
+    """The innermost frame outside of onward, whose hooks lie around such calls as backward()."""
+    frames = traceback.extract_tb(error.__traceback__ if error else None)
+    return next((f" in {each.filename}:{each.lineno}" for each in reversed(frames)
+                 if not each.filename.startswith(_PACKAGE)), "")
+
+
 def _watch_exit_codes(note: Callable[[SystemExit], None]) -> None:
     """Python calls no hook for the SystemExit that ends it, but reads its code. This replaces that field."""
     field = vars(SystemExit)["code"]

@@ -8,9 +8,9 @@ import socket
 import struct
 import sys
 import time
-import traceback
 from typing import Any, Dict, Iterator, List, NoReturn, Optional, Tuple
 
+from .._runtime import failure
 from .._runtime.wire import HEAD, connect_to_own_user
 from .snapshot import TARGET, Target
 
@@ -111,9 +111,8 @@ class Member:
         error = sys.exc_info()[1]
         if isinstance(error, SystemExit) and error.__context__:  # as torch.multiprocessing ends a process
             error = error.__context__
-        trace = error.__traceback__ if error else None
-        where = [f" in {each.filename}:{each.lineno}" for each in traceback.extract_tb(trace)[-1:]]
-        self.say(FAILS, f"the script raises {type(error).__name__}{''.join(where)}", self.stage, exit_status)
+        where = failure.place_in_program(error)
+        self.say(FAILS, f"the script raises {type(error).__name__}{where}", self.stage, exit_status)
 
     def fail_restore(self, text: str) -> NoReturn:
         """Ends this start after an error in onward's own code, which the script must not catch."""
