@@ -55,6 +55,7 @@ lab_more_tests = \
 	tests/lab/group_link.lab \
 	tests/lab/grow.lab \
 	tests/lab/script_large.lab \
+	tests/lab/script_link.lab \
 	tests/lab/script_sick.lab \
 	tests/lab/script_spare.lab \
 	tests/lab/drill_sick.lab \

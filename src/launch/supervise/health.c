@@ -68,10 +68,11 @@ static uint32_t count_slots_left(const struct health *health, uint32_t i)
 }
 
 /* Before the first look no keeper has had the time to answer, also after a takeover. */
-static bool has_enough_without(const struct health *health, uint32_t host, uint32_t slots)
+static bool has_enough_without(const struct health *health, const struct evidence *evidence,
+                               uint32_t slots)
 {
     struct task *task = health->task;
-    uint32_t hosts = slots > 0;
+    uint32_t host = evidence->host, hosts = slots > 0;
     for (uint32_t i = 0; i < task->places->count; i++) {
         const struct supervised_host *other = &task->supervisor.hosts[i];
         hosts += i != host && other->standing == STANDING_LISTED;
@@ -79,11 +80,13 @@ static bool has_enough_without(const struct health *health, uint32_t host, uint3
             (task->supervisor.starts == 0 || health->look_s == 0 || supervisor_host_answers(other)))
             slots += other->slots;
     }
-    /* Ranks that need the host would stand still, unless the batch system brings another one. A job
-     * that begins on the host could not avoid it, so its next allocation would be no better. */
-    bool is_replaced = task->settings->job.nodes.most > 0 ||
-                       (task->settings->job.requeues && task->supervisor.starts > 0);
-    if (task->settings->waits_for_members && !is_replaced &&
+    /* Ranks that need the host stop without it. That pays if the batch system brings another host,
+     * or if this one is proven sick. A job that begins on the host could not avoid it, so its next
+     * allocation would be no better. */
+    bool stop_pays = task->settings->job.nodes.most > 0 ||
+                     (task->settings->job.requeues ? task->supervisor.starts > 0
+                                                   : evidence->kind == EVIDENCE_PROOF);
+    if (task->settings->waits_for_members && !stop_pays &&
         (hosts < health->least_hosts || slots < task->supervisor.policy.min_workers))
         return false;
     return slots > 0 && (slots >= task->supervisor.policy.min_workers ||
@@ -108,7 +111,7 @@ static bool enforce(struct health *health, uint32_t i, int32_t culprit_pid)
     struct suspect *suspect = &health->blame.suspects[i];
     struct place *place = &task->places->list[suspect->last.host];
     uint32_t slots = count_slots_left(health, i);
-    if (!has_enough_without(health, suspect->last.host, slots))
+    if (!has_enough_without(health, &suspect->last, slots))
         return false;
     suspect->is_quarantined = health->cases[i].is_enforced = place->is_unhealthy = true;
     health->cases[i].taken_slots = slots > 0 ? place->host.slots - slots : 0;
