@@ -55,6 +55,7 @@ python_files = \
 	python/onward/_script/check/judge.py \
 	python/onward/_script/check/written.py \
 	python/onward/_script/clocks.py \
+	python/onward/_script/control_flow.py \
 	python/onward/_script/data/__init__.py \
 	python/onward/_script/data/generators.py \
 	python/onward/_script/data/iterators.py \

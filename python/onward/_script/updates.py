@@ -1,5 +1,4 @@
 """Sees the gradients and the updates of a script, and finds loops around them that are not followed."""
-import dis
 import importlib
 import inspect
 import weakref
@@ -9,22 +8,21 @@ import torch
 
 from .._torch import torch_private
 from . import place, rewriting
+from .control_flow import ControlFlow
 from .graphs import Graphs
-from .place import Place
+from .place import Loop, Place
 from .state import is_of_onward, running_frames
 
 _MOST_GRADIENTS = 1024  # After so many without a step of any optimizer, the script updates by hand.
 _MOST_OUTSIDE_LOOPS, _MOST_LOOKS = 16, 4
-_JUMPS = frozenset((*dis.hasjrel, *dis.hasjabs)) - {dis.opmap.get("JUMP_BACKWARD_NO_INTERRUPT", -1)}
 
 
-def _is_in_other_loop(frame: Any, followed: int) -> bool:
-    """Whether a frame is in more loops than the followed ones. Python 3.12 puts comprehensions there, too."""
-    instructions = list(dis.get_instructions(frame.f_code))
-    if followed:
-        return followed < sum(each.opname == "FOR_ITER" and each.offset < frame.f_lasti < each.argval
-                              for each in instructions)
-    return any(each.opcode in _JUMPS and each.argval <= frame.f_lasti <= each.offset for each in instructions)
+def _is_in_other_loop(frame: Any, stack: List[Loop]) -> bool:
+    """Whether a frame is in more loops than the followed ones."""
+    flow, followed = ControlFlow(frame.f_code), [loop for loop in stack if loop.frame is frame]
+    if not followed:
+        return flow.is_in_loop(frame.f_lasti)
+    return flow.count_for_loops(frame.f_lasti) > sum(loop.iterator is not None for loop in followed)
 
 
 class Updates:
@@ -93,10 +91,9 @@ class Updates:
         self._place.note_gradient()
 
     def _find_unfollowed(self) -> List[Any]:
-        followed = [loop.frame for loop in self._place.stack]
         return [each for each in running_frames(inspect.currentframe(), self._start.outermost_frame)
                 if rewriting.can_learn(each.f_code.co_filename) and not self._is_turn(each)
-                and _is_in_other_loop(each, followed.count(each))]
+                and _is_in_other_loop(each, self._place.stack)]
 
     @staticmethod
     def _is_turn(frame: Any) -> bool:
