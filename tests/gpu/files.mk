@@ -53,6 +53,5 @@ EXTRA_DIST += $(gpu_more_tests) \
 	tests/gpu/programs/script.py \
 	tests/gpu/programs/trl_fsdp.py \
 	tests/gpu/programs/varying.py \
-	tests/gpu/requirements-older.txt \
 	tests/gpu/requirements.txt \
 	tests/gpu/with-double

@@ -57,6 +57,8 @@ EXTRA_DIST += \
 	tests/python/conftest.py \
 	tests/python/constraints.txt \
 	tests/python/requirements-older.txt \
+	tests/python/requirements-stacks.txt \
+	tests/python/stacks.txt \
 	tests/python/requirements-trackers.txt \
 	tests/python/requirements.txt \
 	tests/python/test_batches.py \
