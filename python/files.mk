@@ -42,6 +42,7 @@ python_files = \
 	python/onward/_runtime/signals.py \
 	python/onward/_runtime/stack_dump.py \
 	python/onward/_runtime/step_ranks.py \
+	python/onward/_runtime/tested.py \
 	python/onward/_runtime/wire.py \
 	python/onward/_script/__init__.py \
 	python/onward/_script/chance.py \
@@ -77,6 +78,7 @@ python_files = \
 	python/onward/_script/files/sqlite_log.py \
 	python/onward/_script/files/temporary.py \
 	python/onward/_script/graphs.py \
+	python/onward/_script/guard.py \
 	python/onward/_script/heads.py \
 	python/onward/_script/job_step.py \
 	python/onward/_script/launchers.py \
@@ -102,6 +104,7 @@ python_files = \
 	python/onward/_script/trackers.py \
 	python/onward/_script/training.py \
 	python/onward/_script/transfer.py \
+	python/onward/_script/unbound.py \
 	python/onward/_script/updates.py \
 	python/onward/_script/way.py \
 	python/onward/_script/yields.py \

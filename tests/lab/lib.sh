@@ -69,7 +69,7 @@ teardown() { # ends what was launched, then the hosts with all that is on them
         echo "FAIL: the lab does not go down: $(ls -A "/run/$LAB_NAME" 2>&1); $(ip -o link show "$LAB_NAME" 2>&1)"
         status=1
     fi
-    queries_were_valid && spoke_of_ranks && own_code_has_not_crashed || status=1
+    queries_were_valid && spoke_of_ranks && own_python_has_not_failed && own_code_has_not_crashed || status=1
     if [ $status = 0 ]; then rm -rf "$work"; fi
     exit $status
 }

@@ -1,4 +1,4 @@
-"""Composes a training script from kinds of loop, data, state, late change, output and sweep.
+"""Composes a training script from kinds of loop, data, state, late change, output, sweep and surroundings.
 
     python composer.py SEED
 
@@ -231,6 +231,23 @@ TRIAL_FILES = {
 }
 
 
+# Ordinary code around the TRAINING. Each Python lays such blocks out in its own way.
+SURROUNDINGS = {
+    "bare": "TRAINING",
+    "reads_first": "with open(__file__) as source:\n    first_line = source.readline()\nTRAINING",
+    "tries_first": "try:\n    import an_absent_module\nexcept ImportError:\n    an_absent_module = None\n"
+                   "TRAINING",
+    "loops_first": "for word in ('a', 'b'):\n    with open(os.devnull, 'w') as sink:\n"
+                   "        sink.write(word)\nsizes = [len(each) for each in 'ab']\nTRAINING",
+    "waits_first": "tries = 0\nwhile not os.path.isdir('.') or tries < 2:\n    tries += 1\nTRAINING",
+    "within_with": "with open(os.devnull, 'w') as sink, torch.enable_grad():\n    TRAINING",
+    "within_try": "try:\n    TRAINING\nexcept MemoryError:\n    raise SystemExit(1)\n"
+                  "finally:\n    os.getcwd()",
+    "within_retry": "for attempt in range(3):\n    try:\n        TRAINING\n        break\n"
+                    "    except MemoryError:\n        continue",
+}
+
+
 def _fill(template, word, text):
     """Puts lines in the place of a word that stands alone in its line."""
     lines = []
@@ -267,9 +284,13 @@ def compose(seed):
     for word, text in (("HEAD", head), ("STEP", step),
                        ("DECLARE", f"{'global' if is_module else 'nonlocal'} {', '.join(shared)}")):
         loop = _fill(loop, word, text)
-    body = f"{setup}\n{loop}\nresult = model, notes, {', '.join(f'({each.result})' for each in parts)}"
-    if not is_module:
-        body = f"def run():\n{textwrap.indent(body, '    ')}\n    return result\nresult = run()"
+    names.append(draw.choice(list(SURROUNDINGS)))
+    body = f"{setup}\n{_fill(SURROUNDINGS[names[-1]], 'TRAINING', loop)}\n" \
+        f"result = model, notes, {', '.join(f'({each.result})' for each in parts)}"
+    for function in () if is_module else ("train", "launch", "run")[:draw.randrange(1, 4)]:
+        body = f"def {function}():\n{textwrap.indent(body, '    ')}\n    return result\n"
+        names.append(draw.choice(list(SURROUNDINGS)))
+        body += _fill(SURROUNDINGS[names[-1]], "TRAINING", f"result = {function}()")
     source = f"{PREAMBLE}{body}\nmain({{'run': lambda: result}})\n"
     return source, names, any(each.may_be_named for each in parts)
 

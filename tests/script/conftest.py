@@ -8,6 +8,7 @@ import functools
 import gc
 import itertools
 import json
+import multiprocessing
 import os
 import runpy
 import signal
@@ -29,15 +30,21 @@ _addresses = (f"onward-test/{os.getpid()}/{number}" for number in itertools.coun
 sys.path.append(os.path.join(os.path.dirname(SHAPES), "site-packages"))
 builtins.__onward_on__ = bool
 rewriting.install()
+# Python 3.14 would start a server, which imports PyTorch for each loading process. test_workers.py has that.
+multiprocessing.set_start_method("fork")
 
 rewriting.compile_followed = functools.lru_cache(None)(rewriting.compile_followed)
 
 
 def pytest_collection_modifyitems(config, items):
-    """With ONWARD_TEST_STRIDE=N, a test with several cases runs its first one and each Nth after that."""
+    """With ONWARD_TEST_STRIDE=N, a test with several cases runs its first one and each Nth after that.
+
+    ONWARD_TEST_SHARE=K/N then leaves each Nth of all cases, from the Kth on.
+    """
+    first, shares = map(int, os.environ.get("ONWARD_TEST_SHARE", "0/1").split("/"))
     stride = int(os.environ.get("ONWARD_TEST_STRIDE", 1))
     tests = itertools.groupby(items, lambda item: item.function)
-    chosen = [item for _, cases in tests for item in itertools.islice(cases, 0, None, stride)]
+    chosen = [item for _, cases in tests for item in itertools.islice(cases, 0, None, stride)][first::shares]
     config.hook.pytest_deselected(items=[item for item in items if item not in chosen])
     items[:] = chosen
 
@@ -79,6 +86,8 @@ class Task:
     `snapshots` has what the script has saved, by the step.
     """
     is_save_near = True  # as the member tells the script at each step
+    expects_errors = False  # in onward's own code
+    prepare = None  # is called in each start, before onward begins
 
     def __init__(self, folder, shape):
         module, _, self.shape = shape.rpartition(".")
@@ -110,6 +119,8 @@ class Task:
     def start(self, step=0, saves=lambda step: True, is_careful=False, stop=0, facts=(), **variables):
         """Restores `step`, and returns the script's result and messages. The task stops behind `stop`."""
         def work():
+            if self.prepare:
+                self.prepare()
             files.watch_writers()
             sys.modules["__main__"] = type(sys)("__main__")
             entry._run_rank(address, str(self.run), [self.script, self.shape])
@@ -142,6 +153,8 @@ class Task:
         os.killpg(child, signal.SIGKILL)  # A keeper ends the loading processes of a killed rank, too.
         outcome.status, outcome.result = os.waitpid(child, 0)[1], self._result(self.work)
         os.close(memory)
+        outcome.errors = [each.read_text() for each in self.run.glob("logs/onward-error.*")]
+        assert self.expects_errors or not outcome.errors, outcome.errors[0]
         return outcome
 
     def _serve(self, connection, memory, saves, stop):

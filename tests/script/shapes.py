@@ -5,6 +5,7 @@ A shape calls tick() in each step, and returns what has to come out equal. With 
 import asyncio
 import collections
 import csv
+import ctypes
 import dataclasses
 import datetime
 import enum
@@ -36,7 +37,7 @@ def tick():
     counts.ticks += 1
     if counts.ticks == int(os.environ.get("KILL", 0)):
         # After os.kill, onward would keep a new, empty file as the mark of a rehearsed failure.
-        signal.pidfd_send_signal(os.pidfd_open(os.getpid()), signal.SIGKILL)
+        ctypes.CDLL("libc.so.6").kill(os.getpid(), int(signal.SIGKILL))
 
 
 def network():

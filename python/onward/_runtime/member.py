@@ -16,7 +16,7 @@ import types
 from typing import (TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, Optional, Sequence, Tuple,
                     Type, Union)
 
-from . import evidence, failure, injected, library, local_rank
+from . import evidence, failure, injected, library, local_rank, tested
 from .metrics import Metrics
 from .runtime import Runtime
 
@@ -76,6 +76,8 @@ class Member:
         self._hook = sys.excepthook
         if self.runtime.is_launched:
             injected.listen()
+            if doubt := tested.doubt_python():
+                self.runtime.warn(doubt)
             if "hydra" in sys.modules:  # Otherwise it prints the traceback on each worker.
                 os.environ.setdefault("HYDRA_FULL_ERROR", "1")
             sys.excepthook = self._fail

@@ -16,9 +16,9 @@ import sys
 import time
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
-from .._ranks.imports import after_import
 from .._variables.ownership import is_own_file
-from . import clocks, place
+from . import clocks, guard, place
+from .unbound import Unbound
 
 _MOST_CALLS, _MOST_LINES = 16, 1000
 _CLOCKS = [name + unit for name in clocks.NAMES for unit in ("", "_ns")]
@@ -60,9 +60,10 @@ class _Repeatable:
         plain, row = self._plain, self._row
         value = plain.read_for(sys._getframe(1)) if type(plain) is clocks.Clock else \
             plain(*arguments, **options)
-        if not place.is_on() or not self._chance.is_on or options or len(arguments) > row.most_arguments:
-            return value
-        return row.load(self._chance.repeat(row.name, row.store(value), row.for_libraries))
+        if place.is_on() and self._chance.is_on and not options and len(arguments) <= row.most_arguments:
+            with guard.CHANCE:
+                return row.load(self._chance.repeat(row.name, row.store(value), row.for_libraries))
+        return value
 
     def __reduce__(self) -> Any:
         return clocks.import_name, self._row[:2]
@@ -79,10 +80,10 @@ class Chance:
             clocks.install(record["began"], record.get("trainers"))
         seed = self.record["seed"]
         random.seed(seed)
-        after_import("numpy.random", lambda module: module.seed(seed))
-        after_import("torch", self._seed_torch)
+        guard.CHANCE.after_import("numpy.random", lambda module: module.seed(seed))
+        guard.CHANCE.after_import("torch", self._seed_torch)
         for row in _TABLE:
-            after_import(row.module, functools.partial(self._wrap, row))
+            guard.CHANCE.after_import(row.module, functools.partial(self._wrap, row))
         self._wrap_clock(bool(record))
         self._wrap_seeding()
 
@@ -119,7 +120,9 @@ class Chance:
 
     def _seed_torch(self, torch: Any) -> None:
         def seed() -> int:
-            number = self.repeat("seed", random.SystemRandom().getrandbits(63))
+            number = random.SystemRandom().getrandbits(63)
+            with guard.CHANCE:
+                number = self.repeat("seed", number)
             torch.manual_seed(number)
             return number
 
@@ -132,11 +135,12 @@ class Chance:
         def seed(generator: Any, a: Any = None, version: int = 2) -> None:
             caller = sys._getframe(1)
             caller = caller.f_back if caller.f_back and caller.f_globals is vars(random) else caller
-            if a is None and place.is_on() and is_own_file(caller.f_code.co_filename):
-                a = self.repeat("seed", random.SystemRandom().getrandbits(64))
+            with guard.CHANCE:
+                if a is None and place.is_on() and is_own_file(caller.f_code.co_filename):
+                    a = self.repeat("seed", random.SystemRandom().getrandbits(64))
             plain(generator, a, version)
 
-        self._replace(vars(random), "seed", functools.partial(seed, vars(random)["_inst"]))
+        self._replace(vars(random), "seed", Unbound(seed, vars(random)["_inst"]))
         self._replace(gc.get_referents(vars(random.Random))[0], "seed", seed)
         _notice_change(random.Random)
 
@@ -151,13 +155,14 @@ class Chance:
                 value = plain(asking, *zone, **named)
                 if asking not in (datetime.datetime, datetime.date):
                     return value
-                if asking is datetime.datetime:
-                    value += datetime.timedelta(seconds=clocks.offset_s("time", sys._getframe(1)))
-                if not place.is_on():
-                    return value
-                is_local = plain.__name__ != "utcnow" and not getattr(value, "tzinfo", None)
-                first = asking.fromisoformat(self.repeat("now", value.isoformat(), is_local))
-                return first.astimezone(value.tzinfo) if getattr(value, "tzinfo", None) else first
+                with guard.CHANCE:
+                    if asking is datetime.datetime:
+                        value += datetime.timedelta(seconds=clocks.offset_s("time", sys._getframe(1)))
+                    if place.is_on():
+                        is_local = plain.__name__ != "utcnow" and not getattr(value, "tzinfo", None)
+                        first = asking.fromisoformat(self.repeat("now", value.isoformat(), is_local))
+                        return first.astimezone(value.tzinfo) if getattr(value, "tzinfo", None) else first
+                return value
 
             self._replace(gc.get_referents(vars(kind))[0], name, classmethod(read))
             if is_restored:  # Python never frees these classes, so they must not hold the modules at its end.

@@ -10,7 +10,7 @@ import time
 from typing import Any, Dict, List, Optional
 
 from .._variables.ownership import is_own_file
-from . import place, rewriting
+from . import guard, place, rewriting
 
 NAMES = ("time", "monotonic", "perf_counter")
 _PLAIN = {name: getattr(time, name) for name in NAMES}
@@ -65,7 +65,9 @@ class Clock:
         return self.read_for(sys._getframe(1))
 
     def read_for(self, caller: Any) -> Any:
-        shift_s = offset_s(self._clock, caller)
+        shift_s = 0.0
+        with guard.CHANCE:
+            shift_s = offset_s(self._clock, caller)
         return self._plain() + (shift_s if self._clock == self.__name__ else round(shift_s * 1e9))
 
     def __reduce__(self) -> Any:

@@ -16,7 +16,7 @@ import sys
 import types
 from typing import Any, Callable, List, Tuple
 
-from . import files, job_step, member, preload, rewriting, submitted
+from . import files, guard, job_step, member, preload, rewriting, submitted
 from .start import Start
 
 _HELPERS = {"--translate": "launchers", "--export": "export"}
@@ -46,7 +46,9 @@ def _find_main(words: List[str], module: types.ModuleType) -> Tuple[str, bytes]:
         sys.argv, path = words, os.path.join(os.getcwd(), words[0])
         sys.path.insert(0, os.path.dirname(os.path.realpath(path)))
         vars(module).update(__loader__=importlib.machinery.SourceFileLoader("__main__", path))
-    vars(module).update(__file__=path, __cached__=None, __builtins__=builtins, __annotations__={})
+    vars(module).update(__file__=path, __cached__=None, __builtins__=builtins)
+    if sys.version_info < (3, 14):  # Later ones compute a module's annotations on demand.
+        vars(module).update(__annotations__={})
     if (sys.flags.isolated or getattr(sys.flags, "safe_path", False)) and not os.path.isdir(words[0]):
         sys.path[:] = given_path
     with open(path, "rb") as file:
@@ -105,10 +107,11 @@ def _follow_parents_script() -> None:
 
     def get_code(*arguments: str) -> Any:
         found, path = plain(*arguments), os.path.abspath(arguments[-1])
-        with open(path, "rb") as file:
-            code = rewriting.compile_followed(file.read(), path, *rewriting.learned_functions(path))
         vars(runpy)["_get_code_from_file"] = plain
-        return (code, found[1]) if isinstance(found, tuple) else code
+        with guard.LOOPS, open(path, "rb") as file:
+            code = rewriting.compile_followed(file.read(), path, *rewriting.learned_functions(path))
+            return (code, found[1]) if isinstance(found, tuple) else code
+        return found
 
     vars(runpy)["_get_code_from_file"] = get_code
 

@@ -6,7 +6,7 @@ from typing import Any, Callable, List, Optional
 import torch
 
 from .._variables import origins
-from . import place
+from . import guard, place
 
 Event = Callable[[], None]
 
@@ -33,10 +33,12 @@ class Graphs:
         def call(graph: Any, *arguments: Any, **options: Any) -> Any:
             if not place.is_on():
                 return plain(graph, *arguments, **options)
-            return hook(graph, lambda: plain(graph, *arguments, **options))
+            return guard.SAVING.around(functools.partial(hook, graph),
+                                       functools.partial(plain, graph, *arguments, **options))
 
         setattr(torch.cuda.CUDAGraph, name, call)
 
+    @guard.SAVING.guarded
     def defer(self, event: Event, is_update: bool) -> None:
         """Call this in a capture. Each replay then ends with the event."""
         assert self.captured is not None

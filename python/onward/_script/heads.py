@@ -10,7 +10,7 @@ import torch
 
 from .._variables import memory
 from .._variables.sight import undisturbed
-from . import place
+from . import guard, place
 from .place import Place
 from .state import Copy
 from .transfer import to_host
@@ -31,7 +31,7 @@ def _watch(where: Place, meet: Callable[[Any], None]) -> None:
             return plain(module, *arguments, **options)
         if id(module) not in seen:
             seen.add(id(module))
-            with undisturbed():
+            with guard.SAVING, undisturbed():
                 meet(module)
         torch.nn.Module.__call__ = plain  # Inner modules and torch.compile find the class as it is.
         try:

@@ -40,8 +40,9 @@ _COUNTS = re.compile(r"(?<![a-z])(epochs?|n\w*_trials|folds?|episodes?|iteration
                      r"|(data)?loader|repeat|sweep)(?![a-z])")
 _LOOP = re.compile(r"^([ \t]+)(?:for|while)\b.*\n(?:\1[ \t)\]].*\n|[ \t]*(?:#.*)?\n)*", re.M)
 _CALL = re.compile(r"(self\.|\.)?\b(\w+)\(")
+# Before Python 3.11, any jump to an absolute offset may be the one that closes a loop.
 _JUMPS_BACK = re.compile(b"[%s]" % re.escape(bytes(
-    code for name, code in dis.opmap.items() if "BACKWARD" in name or name in ("FOR_ITER", "JUMP_ABSOLUTE"))))
+    code for name, code in dis.opmap.items() if "BACKWARD" in name or code in dis.hasjabs)))
 _BUILT_IN = frozenset(name for kind in (builtins, str, bytes, list, dict, set) for name in dir(kind))
 _SMALL_BYTES, _MEDIUM_BYTES, _MOST_FILES = 32 << 10, 512 << 10, 256
 

@@ -9,6 +9,8 @@ import stat
 import sys
 from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Tuple
 
+from . import guard
+
 _STREAMS = (1, 2)
 _MOST_BYTES = 1 << 20
 
@@ -54,12 +56,13 @@ class Transcript:
 
     def _hook(self, file: Any) -> None:
         """A hook below the text would run under the buffer's lock, where a signal handler cannot print."""
-        plain, encoding = file.write, file.encoding
+        plain, encoding, part = file.write, file.encoding, guard.OUTPUT
 
         def write(text: str) -> Any:
             count = plain(text)
-            if self._is_shown():
-                self.append(str.encode(text, encoding, "replace"))
+            with part:
+                if self._is_shown():
+                    self.append(str.encode(text, encoding, "replace"))
             return count
 
         file.write = write

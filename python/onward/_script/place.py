@@ -8,12 +8,13 @@ micro-batches does not count. Until then it is *doubted*, and its step ends once
 The loops of a generator leave the stack while it is suspended. A step that a generator has computed ends in
 the generator's own loop, where all variables are in running frames.
 """
+import contextlib
 import sys
 import threading
 import time
-from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple
+from typing import Any, Callable, ContextManager, Dict, Iterator, List, Optional, Set, Tuple
 
-from . import way
+from . import guard, way
 from .way import Action, Course, Event, Way
 
 _ALIVE_S = 1.0
@@ -31,6 +32,14 @@ is_compiling = _never  # PyTorch's own function takes this place, which torch.co
 
 def is_on() -> bool:
     return not is_compiling() and threading.get_ident() == _main_thread
+
+
+is_in_transform = _never  # PyTorch's own function takes this place, too.
+
+
+def follows_loops() -> bool:
+    """No step can end within a function that torch.func transforms: its tensors exist only there."""
+    return is_on() and not is_in_transform()
 
 
 def switch(on: bool) -> None:
@@ -73,7 +82,8 @@ class Loop:
         return self
 
     def __exit__(self, error: Any, *_: Any) -> None:
-        self.place.leave(self, error)
+        with guard.SAVING:
+            self.place.leave(self, error)
 
 
 class Place:
@@ -82,7 +92,7 @@ class Place:
 
     def __init__(self, show_life: Callable[[], None], saved: Optional[Dict[str, Any]]) -> None:
         self.counted: Callable[[Any], Any] = lambda function: function
-        self._follow: Callable[[Loop, Any], None] = lambda loop, items: setattr(loop, "iterator", iter(items))
+        self._follow: Callable[[Loop, Any], None] = lambda loop, items: None
         self._count_steps: Callable[[], int] = int
         self.is_lost = False  # The training has a loop that is not followed.
         self.has_update = False  # Compiled code can set a flag, but would be compiled anew for a counter.
@@ -159,29 +169,33 @@ class Place:
 
     # ---- called by the script. Another thread may go on with a generator, and must change nothing here.
 
-    def enter(self, site: str) -> Loop:
-        if not is_on():
-            return Loop(self, site, 0, None)
-        entries = self.stack[-1].entries
-        entries[site] = entries.get(site, -1) + 1
-        loop = Loop(self, site, entries[site], sys._getframe(1))
-        loop.steps_before = self._count_steps()
-        self.stack.append(loop)
-        if self.way:
-            self.way.aim(self.stack)
-        return loop
+    def enter(self, site: str) -> ContextManager[Any]:
+        with guard.SAVING:
+            if is_on():
+                entries = self.stack[-1].entries
+                entries[site] = entries.get(site, -1) + 1
+                loop = Loop(self, site, entries[site], sys._getframe(1))
+                loop.steps_before = self._count_steps()
+                self.stack.append(loop)
+                if self.way:
+                    self.way.aim(self.stack)
+                return loop
+        return contextlib.nullcontext()
 
     def over(self, items: Any) -> Iterator[Any]:
-        if not is_on():
-            return iter(items)
         loop = self.stack[-1]
-        self._follow(loop, items)
+        if not is_on() or loop.iterator is not None:  # After an error in enter(), that is the outer loop.
+            return iter(items)
+        loop.iterator = iter(items)
+        with guard.SAVING:
+            self._follow(loop, items)
         return self._turns(loop)
 
     def _turns(self, loop: Loop) -> Iterator[Any]:
         while self.top():
             try:
-                box = [loop.pulls.take(loop.iterator) if loop.pulls else next(loop.iterator)]
+                box = [guard.SAVING.around(loop.pulls.take, next, loop.iterator) if loop.pulls
+                       else next(loop.iterator)]
             except StopIteration:
                 return
             except Jump:  # The loop's generator has computed a step.
@@ -200,9 +214,14 @@ class Place:
             loop.entries, loop.exits = {}, {}
         if time.monotonic() > self._alive_s:
             self._alive_s = time.monotonic() + _ALIVE_S
-            self._show_life()
-        if not (loop.has_gradient or self.has_update or self.way):
-            return True
+            with guard.SAVING:
+                self._show_life()
+        if loop.has_gradient or self.has_update or self.way:
+            with guard.SAVING:
+                return self._pass_top(loop)
+        return True
+
+    def _pass_top(self, loop: Loop) -> bool:
         is_step = self.count_updates() > max(self._counted_updates, loop.updates_before) \
             and loop.has_gradient and self._updates not in self.suspended.values()
         loop.is_doubted = is_step and loop.site not in self._step_sites and not way.is_chosen(loop)
@@ -212,14 +231,17 @@ class Place:
             self._note_step(loop)
         if loop.has_inner_steps:
             turn_s, loop.top_s = time.monotonic() - loop.top_s, time.monotonic()
-            self._saver.copy_top(loop, turn_s)
+            with guard.SAVING:  # The other ranks' members wait for this rank's step.
+                self._saver.copy_top(loop, turn_s)
         if is_step and not loop.is_doubted:
             unreachable = [each for each in self.stack[1:-1] if not self._can_reach(each)]
             if unreachable:
-                self._saver.note_unreachable(unreachable[0])
+                with guard.SAVING:
+                    self._saver.note_unreachable(unreachable[0])
             self._steps.end_step(not unreachable)
         return True
 
+    @guard.SAVING.guarded
     def begin(self) -> bool:
         """The loop goes on with another turn. Returns True if a new start has to drop that turn."""
         if not is_on():
@@ -237,6 +259,7 @@ class Place:
         self._end_repeated_step(loop)
         return way.is_chosen(loop)
 
+    @guard.SAVING.guarded
     def catch(self) -> None:
         if not self.way or self.way.find_target(self.stack) is not self.stack[-1]:
             raise Jump
@@ -244,9 +267,9 @@ class Place:
     def leave(self, loop: Loop, error: Any) -> None:
         if self.stack[-1] is not loop:
             return
-        if self.end_head and loop.has_inner_steps:
-            self.end_head()
         try:
+            if self.end_head and loop.has_inner_steps:
+                self.end_head()
             if error is None and is_on() and (loop.first_step_turn is not None or loop.goal):
                 self._end_training(loop, self.stack[-2])
         finally:
@@ -271,6 +294,7 @@ class Place:
         del self.stack[first:]
         return loops
 
+    @guard.SAVING.guarded
     def resume(self, loops: List[Loop]) -> None:
         """A generator that has trained skips at once to a saved place in it. A further step would meet its
         old item with the variables of a later turn, which the script has never done."""

@@ -29,7 +29,7 @@ from typing import Any, Callable, Dict, List, NoReturn, Optional, Set
 from .._ranks.imports import after_import
 from .._runtime import free_memory
 from .._variables.ownership import is_own_file
-from . import files, rewriting
+from . import files, guard, rewriting
 
 _OF_RANK = ("RANK", "LOCAL_RANK", "GROUP_RANK", "ROLE_RANK", "MASTER_ADDR", "MASTER_PORT", "ONWARD_",
             "CROSS_RANK", "TORCHELASTIC_RESTART_COUNT", "TORCHELASTIC_ERROR_FILE")
@@ -84,6 +84,7 @@ class Recorder:
         self._steps: List[Any] = []  # a module's name, or the variables that have changed
         sys.meta_path.insert(0, self)
 
+    @guard.PRELOAD.guarded
     def find_spec(self, name: str, _path: Any = None, _target: Any = None) -> None:
         if vars(os.environ)["_data"] != self._known:
             now = dict(vars(os.environ)["_data"])
@@ -93,6 +94,7 @@ class Recorder:
             self._known = now
         self._steps.append(name)
 
+    @guard.PRELOAD.guarded
     def end(self, run: str, rank: int) -> None:
         with contextlib.suppress(ValueError):
             sys.meta_path.remove(self)

@@ -1,7 +1,7 @@
 """Ends a script at once if it keeps state where no copy can reach it."""
 from typing import Any, NoReturn
 
-from .._ranks.imports import after_import
+from . import guard
 
 _SWAPPING = "deepspeed.runtime.swap_tensor"
 _OFFLOADS = ((f"{_SWAPPING}.optimizer_utils", "OptimizerSwapper", "offload_optimizer"),
@@ -18,7 +18,7 @@ def _refuse_offload(module: str, name: str, setting: str) -> None:
         if hasattr(found, name):
             getattr(found, name).__init__ = refuse
 
-    after_import(module, replace)
+    guard.SAVING.after_import(module, replace)
 
 
 def install() -> None:

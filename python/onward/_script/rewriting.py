@@ -32,7 +32,7 @@ import types
 from typing import Any, Callable, Collection, Dict, List, Optional, Set
 
 from .._variables.ownership import is_own_file
-from . import library_loops
+from . import guard, library_loops
 
 # These files of libraries usually have a training loop. library_loops.py picks functions of the others.
 _TRAINERS = re.compile(r"/(\w*trainer|train|\w*loops?|\w*runner|combined_loader)\.py$")
@@ -250,7 +250,7 @@ def name_lessons(path: str, line: int) -> Set[str]:
 
 def compile_followed(source: bytes, path: str, *functions: str) -> types.CodeType:
     # Python limits how deep blocks and expressions nest. An error of the user's comes again below.
-    with contextlib.suppress(SyntaxError, RecursionError):
+    with guard.LOOPS, contextlib.suppress(SyntaxError, RecursionError):
         tree = ast.parse(source, path)
         _rewrite(tree, os.path.basename(path), b"numba" in source, _find_training_names(tree), functions)
         code = compile(tree, path, "exec", dont_inherit=True)
@@ -331,10 +331,7 @@ def can_learn(path: str) -> bool:
 
 def install() -> None:
     """Rewrites the user's own modules and the trainers of libraries, as they are imported."""
-    loader_class: Any = importlib.machinery.SourceFileLoader
-    get_plain_code = loader_class.get_code
-
-    def get_code(loader: Any, name: str) -> Any:
+    def get_code(get_plain_code: Any, loader: Any, name: str) -> Any:
         path = loader.path
         if path in learned or is_own_file(path) or _TRAINERS.search(path) and can_learn(path):
             source = loader.get_data(path)
@@ -344,4 +341,4 @@ def install() -> None:
         code = get_plain_code(loader, name)
         return _follow_functions(code, name, lambda: loader.get_data(path)) if can_learn(path) else code
 
-    loader_class.get_code = get_code
+    guard.LOOPS.replace(importlib.machinery.SourceFileLoader, "get_code", get_code)

@@ -11,7 +11,7 @@ import torch
 
 from .._variables import memory
 from .._variables.sight import undisturbed
-from . import files, heads, member, model, notes, omissions, rewriting
+from . import files, guard, heads, member, model, notes, omissions, rewriting
 from .data.threads import Threads
 from .place import Loop, Place
 from .snapshot import Target
@@ -40,13 +40,13 @@ class Saver:
         self._begin_s, self._light_s, self._top_s = time.monotonic(), 0.0, 0.0
         self._long_turn_note = os.path.join(start.run, "script", "long_turn")
         self._long_turn_step: int = notes.read(self._long_turn_note) or 0
-        self._noted_s, self._has_failed = -1.0, False
+        self._noted_s = -1.0
 
     @contextlib.contextmanager
     def _copying_top(self, loop: Loop) -> Iterator[None]:
         """Counts the time. A turn whose copy has failed cannot be saved."""
         begin_s, is_done = time.monotonic(), False
-        with self._surviving(), undisturbed():
+        with guard.COPY, undisturbed():
             yield
             is_done = True
         loop.top_copy = loop.top_copy if is_done else None
@@ -70,7 +70,7 @@ class Saver:
             loop.unsaved_s = time.monotonic()
         loop.unsaved_steps += 1
         turn_s = time.monotonic() - loop.unsaved_s
-        if turn_s < self._find_long_turn_s() or self._has_failed or self._place.is_lost:
+        if turn_s < self._find_long_turn_s() or guard.COPY.has_failed or self._place.is_lost:
             return
         if self._noted_s != loop.unsaved_s:  # A stop or a failure may come first.
             notes.write(self._long_turn_note, self._place.step)
@@ -125,21 +125,12 @@ class Saver:
             return None
         begin_s = time.monotonic()
         is_light = not is_outermost or len(self._place.stack[0].exits) >= _MOST_WHOLE_EXITS
-        with self._surviving(), undisturbed():
+        with guard.COPY, undisturbed():
             copy = self._state.copy(self._place.stack[-1], is_light, self._list_optimizer_states())[0]
             self._pass_waypoint(copy, True)
             self._light_s += 0.0 if is_wanted else time.monotonic() - begin_s
             return copy if is_light else Copy(copy.tree, self._spill.keep(copy.blobs))
         return None
-
-    @contextlib.contextmanager
-    def _surviving(self) -> Iterator[None]:
-        """A copy that fails must not end the training."""
-        try:
-            yield
-        except Exception as error:
-            self._has_failed = True
-            self._start.warn(f"a copy of the script's state has failed: {type(error).__name__}: {error}")
 
     def _list_updated(self) -> Set[int]:
         tensors = [
@@ -156,20 +147,24 @@ class Saver:
 
     def save(self, step: int, checks: Dict[str, Any], has_gpu: bool, waits: bool) -> None:
         """Answers the member's SAVE. `checks` go into the manifest. Unless `waits`, a GPU copies on."""
-        with self._start.member.target() as target:
-            self._write(target, step, checks, has_gpu, waits)
+        self._step = step
+        code: Optional[int] = member.SAVED_NOTHING
+        with guard.SAVING, self._start.member.target() as target:
+            code = self._write(target, step, checks, has_gpu, waits)
+        if code is not None and self._saving_ns is None:
+            self._start.member.send(member.SAVED, step, code=code)
 
-    def _write(self, target: Target, step: int, checks: Dict[str, Any], has_gpu: bool, waits: bool) -> None:
-        begin_ns, is_under_way, self._step = time.monotonic_ns(), False, step
+    def _write(self, target: Target, step: int, checks: Dict[str, Any], has_gpu: bool,
+               waits: bool) -> Optional[int]:
+        """Returns the answer for the member, or None if finish() gives one."""
+        begin_ns, is_under_way = time.monotonic_ns(), False
         running = self._threads.settle()
         if running is None:
-            self._start.member.send(member.SAVED, step)
-            return
-        with self._surviving(), undisturbed():
+            return member.SAVED_NOTHING
+        with guard.COPY, undisturbed():
             copy, capture = self._state.copy(self._place.stack[-1], False)
             if capture.is_untimely:
-                self._start.member.send(member.SAVED, step)
-                return
+                return member.SAVED_NOTHING
             tensors = model.index(capture, set(map(id, self._updates.weights())))
             if not self._has_frozen:
                 begin_ns -= time.monotonic_ns()
@@ -179,7 +174,8 @@ class Saver:
             blobs = list(copy.blobs)
             manifest = {"format": FORMAT, "state": copy.tree, "place": _pack(self._place.describe(), blobs),
                         "chance": self._start.chance.record, "learned": sorted(rewriting.learned),
-                        "model": tensors, **checks}
+                        "model": tensors, **checks,
+                        "given_up": [name for name, each in guard.parts.items() if each.has_failed]}
             head = json.dumps(manifest, separators=(",", ":"), check_circular=False).encode()
             texts = head, files.note(step, self._list_waypoints())
             updated = self._list_updated() if has_gpu else set()
@@ -188,15 +184,15 @@ class Saver:
             except OSError as error:
                 if error.errno not in (errno.ENOSPC, errno.EDQUOT):
                     raise
-                self._start.member.send(member.SAVED, step, code=member.FOUND_NO_ROOM)
-                return
+                return member.FOUND_NO_ROOM
             self._saving_ns = time.monotonic_ns() - begin_ns - self._transfer.once_ns
             for text in (*omissions.describe(capture), *self._describe_running(running), *files.warnings()):
                 self._start.name_unsaved(text)
         if self._saving_ns is None:
-            self._start.member.send(member.SAVED, step)
-        elif waits or not is_under_way:
+            return member.SAVED_NOTHING
+        if waits or not is_under_way:
             self.finish()
+        return None
 
     def _describe_running(self, threads: List[str]) -> List[str]:
         generators = [f"the generator with the loop {loop.site} trains by turns with another loop"
@@ -210,8 +206,10 @@ class Saver:
     def finish(self) -> None:
         if self._saving_ns is not None:
             cost_ns, self._saving_ns, transfer = self._saving_ns, None, self._transfer
-            code = member.SAVED_NOTHING if not transfer.finish() else \
-                member.SAVED_STATE if transfer.has_bytes else member.SAVED_TABLE
+            code = member.SAVED_NOTHING
+            with guard.COPY:
+                if transfer.finish():
+                    code = member.SAVED_STATE if transfer.has_bytes else member.SAVED_TABLE
             self._start.member.send(member.SAVED, self._step, cost_ns + transfer.waited_ns, code,
                                     struct.pack("<Q", transfer.pinned_bytes))
 

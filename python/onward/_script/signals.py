@@ -6,11 +6,13 @@ takes effect.
 """
 import os
 import signal
+import sys
 import time
 from multiprocessing.process import BaseProcess
 from typing import Any, Dict, Optional
 
 from .._runtime.signals import WARNINGS, shielding
+from . import guard
 
 _DELAY_S, _DELAY_STEPS = 10, 16
 
@@ -28,7 +30,7 @@ class Signals:
         self._number: Optional[int] = None
         self._due_s, self._steps = 0.0, 0
         self._set = signal.signal
-        setattr(BaseProcess, "start", shielding(BaseProcess.start))
+        guard.SIGNALS.replace(BaseProcess, "start", lambda plain, process: shielding(plain)(process))
         self._replace(signal.SIG_IGN, _drop)
         os.register_at_fork(after_in_child=lambda: self.end(signal.SIG_DFL))
 
@@ -61,8 +63,8 @@ class Signals:
             return
         number, handler = self._number, self._handlers[self._number]
         if callable(handler):
-            handler(number, None)
             self._number = None
+            handler(number, sys._getframe())
         else:
             self._set(number, signal.SIG_DFL)
             signal.raise_signal(number)

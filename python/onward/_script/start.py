@@ -5,12 +5,12 @@ import json
 import os
 import sys
 import types
+import zlib
 from typing import Any, List, Set
 
-from .._ranks.imports import after_import
-from .._runtime import stack_dump
+from .._runtime import stack_dump, tested
 from .._variables import choices
-from . import files, member, notes, place, preload, rewriting
+from . import files, guard, member, notes, place, preload, rewriting
 from .chance import Chance
 from .check import drill_clock
 from .output import Output, flush
@@ -43,20 +43,30 @@ def _hide_from_compiler(eval_frame: Any) -> None:
 
 class Start:
     outermost_frame: Any = None  # of onward, right above the script
+    manifest: Any = None  # of the saved state, until that is loaded
+    training: Any = None
 
     def __init__(self, own_member: member.Member, run: str) -> None:
         self.member, self.run, facts = own_member, run, own_member.facts
         self.rank, self.ranks = facts["rank"], facts["ranks"]
         self.name = str(facts.get("name", self.rank))  # A process of a job step may not know its rank yet.
+        self.output = Output(os.path.join(run, "logs", f"rank-{self.rank}.repeated"),
+                             [self.own_file("stdout"), self.own_file("stderr")])
+        self._process = os.getpid()
+        self._said: Set[str] = set()
         self.snapshot = Snapshot()
         self.manifest, record = self.snapshot.read(self.member.part_offset, self.member.part_descriptors) \
             if self.member.restored_step > 0 else (None, None)
-        self.output = Output(os.path.join(run, "logs", f"rank-{self.rank}.repeated"),
-                             [self.own_file("stdout"), self.own_file("stderr")])
+        self.place = place.Place(self.show_life, self.manifest and self.manifest["place"])
         self.signals = Signals()
-        self.training: Any = None
-        self._process = os.getpid()
-        self._said: Set[str] = set()
+        guard.listen(self._give_up_part)
+        if self.rank == 0 and (doubt := tested.doubt_python()):
+            self.warn(doubt)
+        with guard.SAVING:
+            self._hook_script(record)
+
+    def _hook_script(self, record: Any) -> None:
+        run, facts = self.run, self.member.facts
         os.makedirs(os.path.join(run, "script"), exist_ok=True)
         rewriting.learned.update(rewriting.read_learned(run), (self.manifest or {}).get("learned", ()))
         self.imports = preload.Recorder()
@@ -88,13 +98,11 @@ class Start:
         elif goes_back:
             self._shown_gradients = notes.read(self.own_file("shown_gradients")) or 1
             self.output.mute()
-        self.place = vars(builtins)["__onward__"] = place.Place(
-            self.show_life, self.manifest and self.manifest["place"]
-        )
-        vars(builtins).update(__onward_on__=place.is_on, __onward_yields__=Yields(self.place, self.give_up))
+        vars(builtins).update(__onward__=self.place, __onward_on__=place.follows_loops,
+                              __onward_yields__=Yields(self.place, self.give_up))
         os.register_at_fork(after_in_child=self._leave_child)
         place.switch(True)
-        after_import("torch", self._begin_training)
+        guard.SAVING.after_import("torch", self._begin_training)
 
     def own_file(self, name: str) -> str:
         return os.path.join(self.run, "script", f"{name}.{self.name}")
@@ -106,6 +114,7 @@ class Start:
         """All runs of a drill get the seeds and the clock of the first. So does a parent of ranks."""
         return notes.read(self._shared_chance() if self.member.facts["drill"] else self.own_file("chance"))
 
+    @guard.SAVING.guarded
     def prepare_spawn(self) -> None:
         """The script starts a process that may be a rank. Each start repeats the script so far."""
         if self.member.is_connected:
@@ -164,8 +173,9 @@ class Start:
         from .._torch import torch_private
         from . import training
         place.is_compiling = torch_private.find_is_compiling()
+        place.is_in_transform = torch_private.find_is_in_transform()
         self.training = training.begin(self, self.place)
-        after_import(torch_private.COMPILER, lambda dynamo: _hide_from_compiler(dynamo.eval_frame))
+        guard.SAVING.after_import(torch_private.COMPILER, lambda each: _hide_from_compiler(each.eval_frame))
 
     def warn(self, text: str) -> None:
         if text not in self._said:
@@ -185,7 +195,31 @@ class Start:
     def give_up(self, reason: str) -> None:
         if not self.place.is_lost:
             self.place.is_lost = True
-            self.name_unsaved(f"no further state is saved, so a failure loses all later steps: {reason}")
+            self.name_unsaved(f"{guard.SAVING.loss}: {reason}")
+
+    def _keep_traceback(self, fault: guard.Fault) -> str:
+        """Ranks with the same error share one file, and so give the same warning."""
+        path = os.path.join(self.run, "logs", f"onward-error.{zlib.crc32(fault.summary.encode()):08x}")
+        with files.suspended(), contextlib.suppress(OSError), open(path, "x", errors="replace") as file:
+            file.write(f"Python {sys.version}\n{fault.traceback}")
+        return path
+
+    def _give_up_part(self, fault: guard.Fault) -> None:
+        part = guard.parts[fault.part]
+        cause = f"onward's own code has raised {fault.summary}"
+        place_of_traceback = f"Please report this, with the traceback in {self._keep_traceback(fault)}"
+        text = f"{cause}. The script goes on, but {part.loss}. {place_of_traceback}"
+        if os.getpid() != self._process:
+            self.output.write(f"warning: {text}")
+            return
+        if self.manifest and part.is_needed_to_restore and part.name not in self.manifest.get("given_up", ()):
+            self.member.fail_restore(f"{cause}. {place_of_traceback}")
+        (self.name_unsaved if part.is_needed_to_restore else self.warn)(text)
+        if self.training:
+            self.training.end_witness_steps()
+        if part is guard.SAVING:
+            self.place.is_lost = True
+            self.output.unmute()
 
     def count_gradient(self) -> None:
         self._gradients += 1
@@ -194,7 +228,7 @@ class Start:
 
     def learn(self, lessons: Set[str], paths: List[str]) -> None:
         """Starts the task again, with the loops of these files followed."""
-        if not self.join():
+        if self.place.is_lost or not self.join():
             return
         flush()
         notes.write(self.own_file("shown_gradients"), max(self._gradients, self._shown_gradients))
@@ -219,9 +253,19 @@ class Start:
         self.member.await_end()
 
     def end(self, exit_status: int) -> None:
-        is_well = exit_status == 0
         if os.getpid() != self._process:
             return
+        with guard.SAVING:
+            self._end_training(exit_status)
+        if exit_status == 0 and self.signals.has_dropped_stop:
+            self.member.send(member.ENDS)
+        with guard.SIGNALS:
+            self.signals.end()
+        place.switch(False)
+        self.member.end(exit_status)
+
+    def _end_training(self, exit_status: int) -> None:
+        is_well = exit_status == 0
         if self.training:
             self.training.end_witness_steps()
         if not is_well:
@@ -245,8 +289,3 @@ class Start:
                 files.end()
                 for text in files.warnings():
                     self.warn(text)
-        if is_well and self.signals.has_dropped_stop:
-            self.member.send(member.ENDS)
-        self.signals.end()
-        place.switch(False)
-        self.member.end(exit_status)

@@ -10,7 +10,7 @@ import zlib
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
 from .._variables.sight import undisturbed
-from . import files, member
+from . import files, guard, member
 from .check.drill import Drill
 from .check.fingerprints import Collector, Fingerprint
 from .check.journal import Journal
@@ -54,6 +54,7 @@ _TRANSITIONS: Dict[Tuple[Phase, Event], Phase] = {
 
 class Row(NamedTuple):
     take: Callable[["Steps", Fingerprint], None]  # what becomes of a step's fingerprint
+    go_on: Callable[["Steps"], None]  # what follows a step, also if the check has been given up
     is_attentive: bool  # A step waits for its loss, and can sum its weights.
     stage: int  # what an exception of the script means to the member
 
@@ -76,6 +77,8 @@ class Steps:
         self._restored_history, self._stopped_step = self._history, 0
         self._phase = Phase.REPEATED_SETUP if start.manifest else Phase.SETUP
         collector.has_optimizers = lambda: bool(updates.optimizers)
+        if start.manifest and not self._first:  # The first start has given up the check, and has said so.
+            guard.CHECK.has_failed = True
 
     def _go(self, event: Event) -> None:
         self._phase = _TRANSITIONS[self._phase, event]
@@ -88,9 +91,10 @@ class Steps:
     # ---- called by the place
 
     def end_step(self, can_save: bool) -> None:
-        self._saver.finish()
-        if self._start.output.holds_back:
-            self._start.output.unmute()
+        with guard.SAVING:
+            self._saver.finish()
+            if self._start.output.holds_back:
+                self._start.output.unmute()
         loss = self._take_step()
         if self._phase is not Phase.WITNESSING:
             self._ask_member(can_save, loss)
@@ -106,9 +110,11 @@ class Steps:
         self._start.trackers.arrive(self._rewound)
         self._collector.begin_step()
         following = self._journal.read(step + 1)
-        self._member.send(member.ARRIVED, code=int(not (following and following.history == self._history)))
-        self._written.expect([step, self._history], self._sizes_after(step))
-        self._prepare_repeating()
+        is_checked = following and following.history == self._history and not guard.CHECK.has_failed
+        self._member.send(member.ARRIVED, code=int(not is_checked))
+        with guard.CHECK:
+            self._written.expect([step, self._history], self._sizes_after(step))
+        self._prepare_repeat()
 
     def end_training(self) -> None:
         """The script leaves the outermost loop that has had steps. Another training may follow."""
@@ -147,10 +153,15 @@ class Steps:
     def _take_step(self) -> Optional[float]:
         """Returns the newest loss that is known."""
         self._iterators.step += 1
-        self._iterators.forget_dead()
-        self._collector.end_step(self._iterators.step, self._updates.rate, self._start.output.sizes())
-        loss = self._take_fingerprints(self._collector.is_attentive)
-        self._collector.begin_step()
+        loss = None
+        with guard.CHECK:
+            if not guard.CHECK.has_failed:
+                self._collector.end_step(self._iterators.step, self._updates.rate, self._start.output.sizes())
+                loss = self._take_fingerprints(self._collector.is_attentive)
+            self._collector.begin_step()
+        with guard.SAVING:
+            self._iterators.forget_dead()
+            _PHASES[self._phase].go_on(self)
         return loss
 
     def _take_fingerprints(self, waits: bool) -> Optional[float]:
@@ -194,13 +205,11 @@ class Steps:
         self._first = list(new._replace(weights=self._collector.sum_weights()))
         self._first_draws = generators.checksum()
         self._note(new)
-        self._end_setup()
 
     def _compare_first(self, new: Fingerprint) -> None:
         old = Fingerprint(*self._first or ())
         new = new._replace(weights=old.weights and self._collector.sum_weights())
         self._judge.compare_first_step(old, new, self._first_draws in (None, generators.checksum()))
-        self._end_setup()
 
     # ---- repeated steps
 
@@ -226,9 +235,8 @@ class Steps:
                 self._written.compare(new.step)
         sizes = self._sizes_after(new.step)
         self._note(new._replace(output_bytes=sizes[0], error_bytes=sizes[1]))
-        self._prepare_repeating()
 
-    def _prepare_repeating(self) -> None:
+    def _prepare_repeat(self) -> None:
         step = self._iterators.step
         following = self._journal.read(step + 1)
         if not self._was_shown(following):
@@ -242,7 +250,8 @@ class Steps:
     # ---- witness steps
 
     def _begin_witness_steps(self) -> None:
-        self._take_fingerprints(True)
+        with guard.CHECK:
+            self._take_fingerprints(True)
         self._stopped_step = self._iterators.step
         self._go(Event.STOP)
         try:
@@ -263,15 +272,21 @@ class Steps:
             self._journal.write(new._replace(start=new.start or self._number))
         with contextlib.suppress(OSError):
             self._written.note([self._stopped_step, self._history], new.step)
-        if new.step == self._stopped_step + _WITNESS_STEPS:
+
+    def _count_witness(self) -> None:
+        if self._iterators.step == self._stopped_step + _WITNESS_STEPS:
             self.end_witness_steps()
 
 
+def _nothing(*_: Any) -> None:
+    pass
+
+
 _PHASES = {
-    Phase.SETUP:          Row(Steps._note_first,       True,  member.IN_NEW_STEP),
-    Phase.REPEATED_SETUP: Row(Steps._compare_first,    True,  member.IN_REPEATED_SETUP),
-    Phase.ON_THE_WAY:     Row(lambda steps, new: None, True,  member.IN_RESTORE),
-    Phase.REPEATING:      Row(Steps._compare,          True,  member.IN_RESTORE),
-    Phase.TRAINING:       Row(Steps._note,             False, member.IN_NEW_STEP),
-    Phase.WITNESSING:     Row(Steps._witness,          True,  member.IN_NEW_STEP),
+    Phase.SETUP:          Row(Steps._note_first,    Steps._end_setup,      True,  member.IN_NEW_STEP),
+    Phase.REPEATED_SETUP: Row(Steps._compare_first, Steps._end_setup,      True,  member.IN_REPEATED_SETUP),
+    Phase.ON_THE_WAY:     Row(_nothing,             _nothing,              True,  member.IN_RESTORE),
+    Phase.REPEATING:      Row(Steps._compare,       Steps._prepare_repeat, True,  member.IN_RESTORE),
+    Phase.TRAINING:       Row(Steps._note,          _nothing,              False, member.IN_NEW_STEP),
+    Phase.WITNESSING:     Row(Steps._witness,       Steps._count_witness,  True,  member.IN_NEW_STEP),
 }

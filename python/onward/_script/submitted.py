@@ -12,8 +12,7 @@ import sys
 import types
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 
-from .._ranks.imports import after_import
-from . import files, rewriting
+from . import files, guard, rewriting
 from .start import Start
 
 Codes = List[types.CodeType]
@@ -61,12 +60,14 @@ def _follow_functions(start: Start, utils: Any) -> None:
         if names.get("__name__") == "__main__":  # Only the globals of a module are saved.
             vars(sys.modules["__main__"]).update(names)
             names = vars(sys.modules["__main__"])
-        is_written = code.co_name != "<lambda>" and rewriting.can_learn(path)
-        followed = _find_followed(start, path, code) if is_written else code
-        if not followed and any(each.opname == "FOR_ITER" for each in dis.get_instructions(code)):
-            start.warn(f"{path} is gone or has changed since the job was submitted, so onward cannot follow "
-                       f"the loops of {code.co_name}")
-        return make_plain(followed or code, names, *others)
+        with guard.LOOPS:
+            is_written = code.co_name != "<lambda>" and rewriting.can_learn(path)
+            followed = _find_followed(start, path, code) if is_written else code
+            if not followed and any(each.opname == "FOR_ITER" for each in dis.get_instructions(code)):
+                start.warn(f"{path} is gone or has changed since the job was submitted, so onward cannot "
+                           f"follow the loops of {code.co_name}")
+            code = followed or code
+        return make_plain(code, names, *others)
 
     def load_job(path: Any) -> Any:
         pickler._make_function, utils.pickle_load = make_function, load_plain
@@ -93,4 +94,4 @@ def _withhold_errors(start: Start, utils: Any) -> None:
 def follow(start: Start, words: List[str]) -> None:
     if words[:2] == ["-m", "submitit.core._submit"]:
         for hook in (_follow_functions, _withhold_errors):
-            after_import("submitit.core.utils", functools.partial(hook, start))
+            guard.LOOPS.after_import("submitit.core.utils", functools.partial(hook, start))

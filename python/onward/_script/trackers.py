@@ -9,8 +9,7 @@ import os
 import struct
 from typing import Any, Callable, Dict
 
-from .._ranks.imports import after_import
-from . import files, place
+from . import files, guard, place
 
 _COUNT = struct.Struct("<q")
 _MLFLOW_CALLS = ("log_batch", "log_metric", "log_param", "log_inputs", "log_artifact", "log_artifacts",
@@ -31,9 +30,9 @@ class Trackers:
         self._runs: Dict[str, Any] = json.loads(stored[_COUNT.size:] or "{}")
         self._is_inside = False
         for module in ("tensorboard.summary.writer.event_file_writer", "tensorboardX.event_file_writer"):
-            after_import(module, self._hook_tensorboard)
-        after_import("mlflow.tracking.client", self._hook_mlflow)
-        after_import("wandb", self._hook_wandb)
+            guard.FILES.after_import(module, self._hook_tensorboard)
+        guard.TRACKERS.after_import("mlflow.tracking.client", self._hook_mlflow)
+        guard.TRACKERS.after_import("wandb", self._hook_wandb)
 
     def arrive(self, rewound: int) -> None:
         """`rewound` is the first start after the newest `onward resume --from`, or 0. The user has given up
@@ -53,25 +52,23 @@ class Trackers:
         @functools.wraps(plain)
         def begin(writer: Any, *arguments: Any, **options: Any) -> None:
             plain(writer, *arguments, **options)
-            files.watch(writer)
+            with guard.FILES:
+                files.watch(writer)
 
         module.EventFileWriter.__init__ = begin
 
-    def _once(self, plain: Any) -> Any:
-        @functools.wraps(plain)
-        def call(*arguments: Any, **options: Any) -> Any:
-            if self._is_inside or not place.is_on():
-                return plain(*arguments, **options)
-            self.counts["calls"] += 1
-            if self.is_on_the_way or self.counts["calls"] <= self._made:
-                return None
-            self._is_inside = True
-            try:
-                return plain(*arguments, **options)
-            finally:
-                self._is_inside, self._made = False, self.counts["calls"]
-                os.pwrite(self._descriptor, _COUNT.pack(self._made), 0)
-        return call
+    def _call_once(self, plain: Any, /, *arguments: Any, **options: Any) -> Any:
+        if self._is_inside or not place.is_on():
+            return plain(*arguments, **options)
+        self.counts["calls"] += 1
+        if self.is_on_the_way or self.counts["calls"] <= self._made:
+            return None
+        self._is_inside = True
+        try:
+            return plain(*arguments, **options)
+        finally:
+            self._is_inside, self._made = False, self.counts["calls"]
+            os.pwrite(self._descriptor, _COUNT.pack(self._made), 0)
 
     def _next_run(self, tracker: str) -> str:
         self._before_run()
@@ -83,11 +80,7 @@ class Trackers:
         os.pwrite(self._descriptor, _COUNT.pack(self._made) + json.dumps(self._runs).encode(), 0)
 
     def _hook_mlflow(self, module: Any) -> None:
-        client = module.MlflowClient
-        plain = client.create_run
-
-        @functools.wraps(plain)
-        def create_run(own: Any, *arguments: Any, **options: Any) -> Any:
+        def create_run(plain: Any, own: Any, /, *arguments: Any, **options: Any) -> Any:
             key = self._next_run("mlflow")
             if key in self._runs:
                 own.update_run(self._runs[key], status="RUNNING")
@@ -96,16 +89,14 @@ class Trackers:
             self._note_run(key, run.info.run_id)
             return run
 
-        client.create_run = create_run
+        client = module.MlflowClient
+        guard.TRACKERS.replace(client, "create_run", create_run)
         for name in _MLFLOW_CALLS:
             if hasattr(client, name):
-                setattr(client, name, self._once(getattr(client, name)))
+                guard.TRACKERS.replace(client, name, self._call_once)
 
     def _hook_wandb(self, wandb: Any) -> None:
-        plain = wandb.init
-
-        @functools.wraps(plain)
-        def init(*arguments: Any, **options: Any) -> Any:
+        def init(plain: Any, /, *arguments: Any, **options: Any) -> Any:
             if wandb.run is not None and not options.get("reinit"):
                 return plain(*arguments, **options)
             key = self._next_run("wandb")
@@ -115,7 +106,6 @@ class Trackers:
             self._note_run(key, run.id)
             return run
 
-        wandb.init = init
-        run_class = wandb.sdk.wandb_run.Run
+        guard.TRACKERS.replace(wandb, "init", init)
         for name in _WANDB_CALLS:
-            setattr(run_class, name, self._once(getattr(run_class, name)))
+            guard.TRACKERS.replace(wandb.sdk.wandb_run.Run, name, self._call_once)

@@ -1,13 +1,15 @@
 """Sees the gradients and the updates of a script, and finds loops around them that are not followed."""
+import functools
 import importlib
 import inspect
+import itertools
 import weakref
 from typing import Any, Callable, List, Optional, Set
 
 import torch
 
 from .._torch import torch_private
-from . import place, rewriting
+from . import guard, place, rewriting
 from .control_flow import ControlFlow
 from .graphs import Graphs
 from .place import Loop, Place
@@ -46,7 +48,7 @@ class Updates:
                 for weight in group["params"]]
 
     def _hook(self) -> None:
-        """Every way to a gradient ends in the engine of autograd."""
+        """Every way to a gradient ends in the engine of autograd, or leaves a level of its forward mode."""
         variable = torch.autograd.Variable
         engine_class: Any = type(variable._execution_engine)
 
@@ -57,8 +59,18 @@ class Updates:
                 self._note_hidden_update()
             return engine_class.run_backward(engine, *arguments, **options)
 
+        forward_mode: Any = importlib.import_module("torch.autograd.forward_ad")
+        plain_exit = forward_mode.exit_dual_level
+
+        @functools.wraps(plain_exit)
+        def exit_dual_level(*arguments: Any, **options: Any) -> Any:
+            if place.is_on() and not self.optimizers:
+                self._note_gradient(None)
+            return plain_exit(*arguments, **options)
+
+        forward_mode.exit_dual_level = exit_dual_level
         variable._execution_engine = type("Engine", (engine_class,), {"run_backward": run_backward})()
-        torch_private.watch_optimizers(self._note_optimizer)
+        torch_private.watch_optimizers(guard.SAVING.guarded(self._note_optimizer))
         importlib.import_module("torch.optim.optimizer").register_optimizer_step_pre_hook(self._note_update)
 
     def _note_optimizer(self, optimizer: Any) -> None:
@@ -69,14 +81,19 @@ class Updates:
         if place.is_on():
             if self._graphs.captured is not None:
                 return self._graphs.defer(lambda: self._note_update(optimizer), is_update=True)
-            self.before_update()
-            if not self._place.shows_gradients:
-                self._look_for_loops()
-            self.optimizers.add(optimizer)
-            self._gradients, self._place.updates_by_hand = 0, False
-            self.rate = optimizer.param_groups[0].get("lr") if optimizer.param_groups else None
+            self._prepare_update(optimizer)
         self._place.has_update = True
 
+    @guard.SAVING.guarded
+    def _prepare_update(self, optimizer: Any) -> None:
+        self._gradients, self._place.updates_by_hand = 0, False
+        self.optimizers.add(optimizer)
+        self.before_update()
+        if not self._place.shows_gradients:
+            self._look_for_loops()
+        self.rate = optimizer.param_groups[0].get("lr") if optimizer.param_groups else None
+
+    @guard.SAVING.guarded
     def _note_gradient(self, loss: Any) -> None:
         if self._graphs.captured is not None:
             first = loss[0] if isinstance(loss, (list, tuple)) and loss else loss
@@ -84,14 +101,18 @@ class Updates:
             return self._graphs.defer(lambda: self._note_gradient(kept), is_update=False)
         self._look_for_loops()
         self._gradients += 1
-        self._note_loss(loss)
+        with guard.CHECK:
+            self._note_loss(loss)
         self._place.count_updates()
         self._place.updates_by_hand = self._place.updates_by_hand or not self.optimizers or \
             self._gradients > _MOST_GRADIENTS and self._place.stack[0].first_step_turn is None
         self._place.note_gradient()
 
     def _find_unfollowed(self) -> List[Any]:
-        return [each for each in running_frames(inspect.currentframe(), self._start.outermost_frame)
+        frames = running_frames(inspect.currentframe(), self._start.outermost_frame)
+        if place.is_in_transform():
+            frames = list(itertools.takewhile(lambda each: not torch_private.is_transform(each), frames))
+        return [each for each in frames
                 if rewriting.can_learn(each.f_code.co_filename) and not self._is_turn(each)
                 and _is_in_other_loop(each, self._place.stack)]
 
@@ -102,6 +123,7 @@ class Updates:
             frame = frame.f_back
         return frame.f_code.co_name == "<lambda>" and is_of_onward(frame.f_back)
 
+    @guard.SAVING.guarded
     def _note_hidden_update(self) -> None:
         self._updates_outside_loops += 1
         if self._updates_outside_loops == _MOST_OUTSIDE_LOOPS:
@@ -109,6 +131,7 @@ class Updates:
                 "the script trains outside of any loop of its main thread, as in list(map(...)), so onward "
                 "saves none of those steps. A `for` loop in the main thread avoids that")
 
+    @guard.SAVING.guarded
     def _look_for_loops(self) -> None:
         """A loop that is still running at the gradient after an update has to be a followed one."""
         self._start.count_gradient()

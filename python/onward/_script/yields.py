@@ -8,7 +8,7 @@ import os
 import sys
 from typing import Any, Callable, Generator, Iterable, Iterator, List
 
-from . import place
+from . import guard, place
 from .place import Jump, Loop, Place
 
 _HERE = os.path.dirname(__file__)
@@ -49,13 +49,14 @@ class Yields:
         while frames[-1].f_back and frames[-1].f_back.f_code is Yields.delegate.__code__:
             frames.append(frames[-1].f_back.f_back)
         is_counted = bool(frames[-1].f_back and frames[-1].f_back.f_code.co_filename.startswith(_HERE))
-        loops = where.suspend(frames, is_counted) if place.is_on() else []
-        trains = bool(loops) and loops[0] in where.suspended
-        items, sent = [item], None
-        if trains and not is_counted:
-            items = self._keep(loops[0], item)
-        elif trains and where.way and where.way.holds_item_back(where.stack):
-            items = []
+        loops, trains, items, sent = [], False, [item], None
+        with guard.SAVING:
+            loops = where.suspend(frames, is_counted) if place.is_on() else []
+            trains = bool(loops) and loops[0] in where.suspended
+            if trains and not is_counted:
+                items = self._keep(loops[0], item)
+            elif trains and where.way and where.way.holds_item_back(where.stack):
+                items = []
         del item, frame, frames  # The script alone decides how long they live.
         try:
             for index in range(len(items)):
@@ -95,7 +96,9 @@ class Yields:
     def backlog(self) -> List[Any]:
         """Follows a generator's loop, whose last items a new start may have got only at its end."""
         loop, self._place.ended = self._place.ended, None
-        return loop.handed.take_backlog() if loop and place.is_on() else []
+        with guard.SAVING:
+            return loop.handed.take_backlog() if loop and place.is_on() else []
+        return []
 
     def generate(self, site: str, items: Any, turn: Callable[[Any], List[Any]]) -> Iterator[Any]:
         """Stands for one `for` of a comprehension. `turn` returns no or one iterable of results."""

@@ -256,6 +256,26 @@ def find_is_compiling() -> Callable[[], bool]:
         __import__("torch._dynamo.external_utils", fromlist=["_"]).is_compiling
 
 
+def find_is_in_transform() -> Callable[[], bool]:
+    """Returns a function that tells whether a transform of torch.func is running."""
+    return torch._C._are_functorch_transforms_active
+
+
+def is_transform(frame: Any) -> bool:
+    return str(frame.f_globals.get("__name__")).startswith("torch._functorch.")
+
+
+def copy_mean(number: Any) -> Any:
+    """Copies a tensor with one element out of the transforms of torch.func. vmap has one for each sample."""
+    core: Any = torch._C
+    if not core._are_functorch_transforms_active() and not core._functorch.is_functorch_wrapped_tensor(number):
+        return number.detach().clone()
+    while core._functorch.is_functorch_wrapped_tensor(number):
+        number = core._functorch.get_unwrapped(number)
+    with core._DisableFuncTorch():
+        return number.detach().mean()
+
+
 @contextlib.contextmanager
 def without_overrides() -> Iterator[None]:
     """Switches off the compiler, and the __torch_function__ of subclasses and modes."""

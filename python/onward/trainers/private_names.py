@@ -2,7 +2,7 @@
 import functools
 import operator
 import types
-from typing import Any, FrozenSet, Mapping
+from typing import Any, FrozenSet, Mapping, NoReturn
 
 
 @functools.lru_cache(maxsize=None)
@@ -18,13 +18,20 @@ def _used_by(method: Any) -> Any:
     return method.__code__.co_names if isinstance(method, types.FunctionType) else ()
 
 
+def _refuse(package: Any, missing: str) -> NoReturn:
+    raise RuntimeError(f"{package.__name__} {package.__version__} has no {missing}, which onward needs; "
+                       "expected a release that doc/users/trainers.md names") from None
+
+
 def check(package: Any, roots: Any, table: Mapping[str, str]) -> None:
     """The table has names by the path of their owner in `roots`. An owner is an object, class or function."""
     for path, names in table.items():
-        owner = operator.attrgetter(path)(roots)
+        try:
+            owner = operator.attrgetter(path)(roots)
+        except AttributeError:
+            _refuse(package, path)
         family = package.__name__.partition(".")[0].rpartition("_")[2]  # as "lightning" of lightning_fabric
         known = _names_in(owner if isinstance(owner, type) else type(owner), family)
         for name in names.split():
             if name not in (*known, *_used_by(owner)) and not hasattr(owner, name):
-                raise RuntimeError(f"{package.__name__} {package.__version__} has no {path}.{name}, which "
-                                   "onward needs; expected a release that doc/users/trainers.md names")
+                _refuse(package, f"{path}.{name}")

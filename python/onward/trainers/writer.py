@@ -39,7 +39,8 @@ def _asks_itself(frame: types.FrameType) -> bool:
 
 def _stores_result(frame: types.FrameType) -> bool:
     """Whether the frame is at a line such as `is_main = rank == 0'."""
-    later = (each.opname for each in dis.get_instructions(frame.f_code) if each.offset > frame.f_lasti)
+    later = (each.opname for each in dis.get_instructions(frame.f_code)
+             if each.offset > frame.f_lasti and each.opname != "EXTENDED_ARG")
     return next(later, "").startswith("STORE_")
 
 

@@ -21,7 +21,7 @@ end_scenario() {
     pkill -KILL -f "$work" 2>/dev/null || true
     unmount
     rm -rf "$ONWARD_LOCAL_DIR"
-    found_nothing && queries_were_valid && spoke_of_ranks || status=1
+    found_nothing && queries_were_valid && spoke_of_ranks && own_python_has_not_failed || status=1
     [ $status != 0 ] || rm -rf "$work"
     exit $status
 }

@@ -1,5 +1,6 @@
 # shellcheck shell=sh disable=SC2154
-# rank_words.sh - a guard at the end of each scenario: the user of fixed ranks reads none of onward's inner words.
+# rank_words.sh - guards at the end of each scenario: the user of fixed ranks reads none of onward's inner words, and meets no
+# error in onward's Python.
 
 # inner_words <TEXT: prints the lines that have one. Paths, a user's own `mpirun' and a loader's workers are left out.
 inner_words() {
@@ -11,6 +12,11 @@ inner_words() {
 has_only_fixed_ranks() {
     folders=$(sed -n 's/^onward: task [^ ]* in \(\/[^,]*\).*/\1/p' "$1" | sort -u)
     [ -n "$folders" ] && ! echo "$folders" | while read -r each; do grep -qsx 'recovery: world' "$each/task.yaml" || echo other; done | grep -q .
+}
+
+# A script outlives an error in onward's own Python, so only the kept traceback shows it.
+own_python_has_not_failed() {
+    ! find "$work" -type f -name 'onward-error.*' -exec cat {} + 2>/dev/null | grep . || { echo "FAIL: an error in onward's own Python"; return 1; }
 }
 
 spoke_of_ranks() {

@@ -1,7 +1,9 @@
 # shellcheck shell=sh disable=SC2154
 # torchrun.sh - what the scenarios of `onward torchrun' share, after lib.sh of tests/mpi or tests/slurm.
-[ -e "$builddir/pypi/installed" ] || { echo "skipped: scripts/setup-pypi has not installed a PyTorch from 2.1 on"; exit 77; }
-python=$(cd "$builddir" && pwd)/pypi/bin/python
+# ONWARD_TEST_STACK names a row of tests/python/stacks.txt. Without it the scenario runs on Python 3.12.
+stack=pypi${ONWARD_TEST_STACK:+/$ONWARD_TEST_STACK}
+[ -e "$builddir/$stack/installed" ] || { echo "skipped: scripts/setup-pypi has not installed a PyTorch from 2.1 on in $stack"; exit 77; }
+python=$(cd "$builddir" && pwd)/$stack/bin/python
 script=$(cd "$srcdir/tests/mpi/torchrun" && pwd)/train.py
 PYTHON_EXEC=$python PYTHONPATH=$(cd "$srcdir/python" && pwd) PYTHONDONTWRITEBYTECODE=1 CUES=$work/onward-runs/cues
 export PYTHON_EXEC PYTHONPATH PYTHONDONTWRITEBYTECODE CUES

@@ -6,14 +6,17 @@ mpi_tests += \
 	tests/mpi/torchrun/script_generated.mpi \
 	tests/mpi/torchrun/script_hangs.mpi \
 	tests/mpi/torchrun/script_no_room.mpi \
+	tests/mpi/torchrun/script_pytorch.mpi \
 	tests/mpi/torchrun/script_released.mpi \
 	tests/mpi/torchrun/script_room.mpi \
 	tests/mpi/torchrun/script_shards.mpi \
 	tests/mpi/torchrun/script_slow_death.mpi \
 	tests/mpi/torchrun/script_stop.mpi \
 	tests/mpi/torchrun/script_units.mpi \
+	tests/mpi/torchrun/script_units_newest.mpi \
+	tests/mpi/torchrun/script_units_oldest.mpi \
 	tests/mpi/torchrun/script_witness.mpi
-EXTRA_DIST += tests/mpi/lib/room.sh tests/mpi/torchrun/large.py tests/mpi/torchrun/slow_death.py \
+EXTRA_DIST += tests/mpi/lib/room.sh tests/mpi/torchrun/large.py tests/mpi/torchrun/slow_death.py tests/mpi/torchrun/pytorch.py \
 	tests/script/shapes_devices.py tests/script/test_devices.py
 EXTRA_DIST += tests/mpi/lib/torchrun.sh tests/mpi/torchrun/held_orders.c tests/mpi/torchrun/train.py \
 	tests/script/shapes_sweeps.py tests/script/test_sweeps.py tests/script/site-packages/sweeper.py \
@@ -23,6 +26,8 @@ EXTRA_DIST += tests/mpi/lib/torchrun.sh tests/mpi/torchrun/held_orders.c tests/m
 	tests/script/conftest.py tests/script/shapes.py tests/script/test_entry.py \
 	tests/script/test_member.py tests/script/test_preload.py tests/script/test_shapes.py \
 	tests/script/shapes_files.py tests/script/test_files.py \
+	tests/script/shapes_hooks.py tests/script/test_guard.py tests/script/test_control_flow.py \
+	tests/script/shapes_transforms.py tests/script/test_transforms.py \
 	tests/script/shapes_objects.py tests/script/test_objects.py tests/script/test_harmless.py
 
 # 2,000 scripts take over an hour of a core. As a test for each hundred, they use all cores and can be resumed.

@@ -6,6 +6,8 @@ import functools
 import time
 from typing import Any, Optional
 
+from ..unbound import Unbound
+
 _RATE, _JUMP_S = 3, 71
 _CLOCKS = ("time", "perf_counter", "monotonic", "process_time")
 
@@ -19,8 +21,7 @@ def _skew(name: str, per_second: int) -> None:
     def read() -> Any:
         return began + (plain() - began) * _RATE + _jumped_s * per_second
 
-    # A partial, like the built-in function, does not become a method in a class.
-    setattr(time, name, functools.update_wrapper(functools.partial(read), plain))
+    setattr(time, name, functools.update_wrapper(Unbound(read), plain))
 
 
 def begin(drill: Optional[str]) -> None:

@@ -9,10 +9,11 @@ from typing import Any, Callable, Deque, Dict, Iterator, List, NamedTuple, Tuple
 
 import torch
 
+from ..._torch import torch_private
 from ..._variables import memory
 from ..._variables.memory import as_buffer
 from ..._variables.sight import undisturbed
-from .. import place
+from .. import guard, place
 
 _SAMPLE = 256
 
@@ -84,7 +85,8 @@ class Collector:
 
     def _note_update(self, optimizer: Any, *_: Any) -> None:
         if place.is_on() and self.is_attentive:
-            self._optimizers[id(optimizer)] = weakref.ref(optimizer)
+            with guard.CHECK:
+                self._optimizers[id(optimizer)] = weakref.ref(optimizer)
 
     def note_batch(self, batch: Any, iterator: Any) -> None:
         if self.note_loader:
@@ -111,7 +113,7 @@ class Collector:
             self._leaves.update((id(each), weakref.ref(each)) for each in _leaves(loss))
         loss = getattr(loss, "_local_tensor", loss)
         if type(loss) is torch.Tensor and loss.numel() == 1 and loss.is_floating_point() and not loss.is_meta:
-            self._loss = loss.detach().clone()  # The next run of a CUDA graph takes its output's memory.
+            self._loss = torch_private.copy_mean(loss)  # The next run of a CUDA graph overwrites its output.
 
     def sum_weights(self) -> int:
         """Sums what the running step has updated. Adam's first update hides noise in the gradients, but its

@@ -20,6 +20,7 @@ from ..._variables.fields import ABSENT
 from ..._variables.generator_calls import first_call
 from ..._variables.restore import Mismatch
 from ..._variables.rules import Kind, kind_of
+from .. import guard
 from . import generators, loaders
 from .loaders import Loaders, is_loader_iterator
 from .records import TRANSPARENT, Record, feeds_of, find_draws, sources_of
@@ -67,9 +68,10 @@ class LoopPulls:
         self.records, self._owner, self._loop = records, owner, weakref.ref(loop)
         self._always_notes = len(records) > 1 or loop.place.has_steps(loop.site)
 
-    def take(self, iterator: Any) -> Any:
+    def take(self, plain_next: Callable[[Any], Any], iterator: Any) -> Any:
         loop: Any = self._loop()
-        return self._owner.pull(self.records, iterator.__next__, self._always_notes or loop.has_gradient)
+        return self._owner.pull(self.records, functools.partial(plain_next, iterator),
+                                self._always_notes or loop.has_gradient)
 
 
 class Iterators:
@@ -246,29 +248,29 @@ class Iterators:
                     record.meet_loader(iterator)
         return iterator
 
-    def _next(self, iterator: Any, *default: Any) -> Any:
+    def _next(self, plain: Callable[..., Any], iterator: Any, *default: Any) -> Any:
         if len(default) > 1 or is_loader_iterator(iterator) or not hasattr(type(iterator), "__next__") \
                 or kind_of(type(iterator)) not in (Kind.ITERATOR, Kind.CALLS):
-            return next(iterator, *default)
+            return plain(iterator, *default)
         try:
-            return self.pull(self._records_of(iterator), iterator.__next__, type(iterator) not in _PLAIN)
+            return self.pull(self._records_of(iterator), functools.partial(plain, iterator),
+                             type(iterator) not in _PLAIN)
         except StopIteration:
             if default:
                 return default[0]
             raise
 
-    def _iter(self, source: Any, *more: Any) -> Any:
+    def _iter(self, plain: Callable[..., Any], source: Any, *more: Any) -> Any:
         if more or type(source).__dict__.get("__iter__") is DataLoader.__iter__:
-            return iter(source, *more)
-        return self._open(source, lambda: iter(source))
+            return plain(source, *more)
+        return self._open(source, lambda: plain(source))
 
     def counted(self, function: Any) -> Any:
-        return (
-            self._next if function is builtins.next else self._iter if function is builtins.iter else function
-        )
+        hook = self._next if function is builtins.next else self._iter if function is builtins.iter else None
+        return functools.partial(guard.SAVING.around, hook, function) if hook else function
 
     def follow(self, loop: Any, items: Any) -> None:
-        iterator = loop.iterator = iter(items)
+        iterator = loop.iterator
         if type(iterator) in _PLAIN and iterator is not items:
             return
         sources = sources_of(iterator) if iterator is items else []
@@ -381,7 +383,8 @@ class Iterators:
         else:
             generators.write(self._generators_of(origin), saved["opening"] or [])
             _set_epochs(find_draws(origin)[1], saved.get("opening_epochs", []))
-            iterator = loaders.open_plainly(origin) if saved.get("is_plain_loader") else self._iter(origin)
+            iterator = loaders.open_plainly(origin) if saved.get("is_plain_loader") else \
+                self._iter(iter, origin)
         record = self._record(iterator)
         record.step, record.ordinal = saved["step"], saved.get("ordinal", 0)
         return iterator
@@ -399,7 +402,7 @@ class Iterators:
             return
         self._advance(iterator, records, saved)
         if saved["has_ended"]:
-            self._next(iterator, None)
+            self._next(next, iterator, None)
 
     def approach(self, iterator: Any, saved: Dict[str, Any]) -> None:
         """Brings a nested iterator to where its present outer one has found it."""

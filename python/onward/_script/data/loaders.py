@@ -15,10 +15,9 @@ from typing import Any, Callable, Deque, Dict, Iterator, List, Optional, Set
 import torch
 from torch.utils.data import DataLoader, IterableDataset, dataloader
 
-from ..._ranks.imports import after_import
 from ..._variables import sharing
 from ..._variables.fields import own_dictionary
-from .. import place
+from .. import guard, place
 from .teams import MOST_AHEAD, StreamTeam, Team, is_stateful
 
 _MOST_REFERENCES = _MOST_SAMPLERS = 8
@@ -133,8 +132,12 @@ class Loaders:
         def next_index(iterator: Any) -> Any:
             index = plain_index(iterator)
             if not self.to_skip and place.is_on() and iterator._dataset_kind == dataloader._DatasetKind.Map:
-                note_indices(index)
+                with guard.CHECK:
+                    note_indices(index)
             return index
+
+        def count_fetch(plain: Any, iterator: Any) -> Any:
+            return self._take(iterator, lambda: self._fetch(plain, iterator))
 
         def fetch(iterator: Any) -> Any:
             if iterator is self._passing and self.to_skip:  # This runs once for each skipped batch.
@@ -143,13 +146,13 @@ class Loaders:
                 return self._stand_in
             if not place.is_on() or iterator is self._restarting:
                 return self._plain_next(iterator)
-            return self._take(iterator, lambda: self._fetch(iterator))
+            return guard.SAVING.around(count_fetch, self._plain_next, iterator)
 
         base._next_index, base.__next__ = next_index, functools.wraps(self._plain_next)(fetch)
         self._hook_opening(DataLoader)
         self._hook_opening(DataLoader, "_get_iterator")
         self._hook_workers(dataloader._MultiProcessingDataLoaderIter)
-        after_import("torchdata.stateful_dataloader.stateful_dataloader", self._hook_torchdata)
+        guard.SAVING.after_import("torchdata.stateful_dataloader.stateful_dataloader", self._hook_torchdata)
 
     def _hook_torchdata(self, module: Any) -> None:
         self._hook_opening(module.StatefulDataLoader)
@@ -160,7 +163,7 @@ class Loaders:
     def _hook_workers(self, kind: Any) -> None:
         plain_reset, plain_get = kind._reset, kind._get_data
 
-        def reset(iterator: Any, loader: Any, first_iter: bool = False, **options: Any) -> None:
+        def begin_epoch(iterator: Any, first_iter: bool) -> None:
             self.has_workers, team = True, team_of(iterator)
             if first_iter and isinstance(team, StreamTeam):
                 team.adopt(iterator)
@@ -170,10 +173,14 @@ class Loaders:
                 self._with_teams.add(iterator)
             if team:
                 team.begin_epoch(iterator)
+
+        def reset(iterator: Any, loader: Any, first_iter: bool = False, **options: Any) -> None:
+            with guard.SAVING:
+                begin_epoch(iterator, first_iter)
             plain_reset(iterator, loader, first_iter, **options)
 
         def get_data(iterator: Any) -> Any:
-            team = team_of(iterator)
+            team = vars(iterator).get(_TEAM)
             return team.receive(iterator, lambda: plain_get(iterator)) if team else plain_get(iterator)
 
         kind._reset, kind._get_data = reset, get_data
@@ -181,13 +188,14 @@ class Loaders:
     def _hook_opening(self, kind: Any, name: str = "__iter__") -> None:
         plain = getattr(kind, name)
 
-        @functools.wraps(plain)
-        def open_loader(loader: Any) -> Any:
-            if not place.is_on():
-                return plain(loader)
+        def note_opening(plain: Any, loader: Any) -> Any:
             if (kind, name) == (DataLoader, "__iter__") and self._skips_whole(loader):
                 return self._skip_whole(loader)
             return self._opened(loader, lambda: plain(loader), kind is DataLoader)
+
+        @functools.wraps(plain)
+        def open_loader(loader: Any) -> Any:
+            return guard.SAVING.around(note_opening, plain, loader) if place.is_on() else plain(loader)
 
         setattr(kind, name, open_loader)
 
@@ -208,7 +216,7 @@ class Loaders:
             torch.empty((), dtype=torch.int64).random_(generator=loader.generator)
         return (stand_in for _ in indices)
 
-    def _fetch(self, iterator: Any) -> Any:
+    def _fetch(self, plain: Any, iterator: Any) -> Any:
         key = id(iterator._dataset)
         if self.to_skip and self.stand_ins and key in self.stand_ins:
             if can_skip(iterator):
@@ -217,12 +225,13 @@ class Loaders:
             return self.stand_ins[key]
         if iterator in self._states:
             self._states[iterator].append(self.stream_state(iterator, 0))
-        batch = self._plain_next(iterator)
+        batch = plain(iterator)
         if isinstance(team := team_of(iterator), StreamTeam):
             team.note_batch(iterator)
         if self.stand_ins is not None:
             self.stand_ins.setdefault(key, batch)
-        self._note_batch(batch, iterator)
+        with guard.CHECK:
+            self._note_batch(batch, iterator)
         return batch
 
     def _pass_over(self, iterator: Any) -> None:

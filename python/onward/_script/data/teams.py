@@ -18,7 +18,7 @@ from typing import Any, Callable, Deque, Dict, List, Optional, Set, Tuple
 
 from torch.utils.data import _utils
 
-from .. import place
+from .. import guard, place
 from .worker import NEWS, News, Order, Reply, as_bytes, as_tensor
 
 MOST_AHEAD = 4  # A wrapper that holds more batches may be a buffer that shuffles.
@@ -57,12 +57,13 @@ class _History:
         return getattr(self.queue, name)
 
     def put(self, message: Any) -> None:
+        """Sending is the last thing that place() does, so an order has not gone out after an error."""
         if type(message) is tuple:
-            indices, *further = message[1] if self._team.is_stateful else message[1:]
-            self.orders.append([message[0], indices, None, *further])
-            self._team.place(self, self.orders[-1])
-        else:
-            self.queue.put(message)
+            with guard.SAVING:
+                indices, *further = message[1] if self._team.is_stateful else message[1:]
+                self.orders.append([message[0], indices, None, *further])
+                return self._team.place(self, self.orders[-1])
+        self.queue.put(message)
 
     def send(self, order: List[Any]) -> None:
         number, indices, _, *further = order
@@ -138,7 +139,8 @@ class Team:
             self._arrived.append((number, data))
             return
         if number == NEWS:
-            self._take_news(data)
+            with guard.SAVING:
+                self._take_news(data)
             return
         batch, *further = data if self.is_stateful else (data,)
         for history in self._histories:
@@ -150,7 +152,10 @@ class Team:
             self._drop(iterator, data)
             return
         if type(batch) is Reply:
-            self._keep_snapshot(iterator, number, batch)
+            for fault in batch.faults:
+                guard.parts[fault.part].take(fault)
+            with guard.SAVING:
+                self._keep_snapshot(iterator, number, batch)
             data = (batch.batch, *further) if further else batch.batch
         self._arrived.append((number, data))
 

@@ -13,9 +13,8 @@ import time
 import weakref
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
-from ..._ranks.imports import after_import
 from ..._variables.ownership import is_own_file
-from .. import place
+from .. import guard, place
 
 _LOOK_S = 0.002
 _SERVICE_S = 3.0  # A daemon or a thread of the setup that is busy for longer is taken to be endless.
@@ -60,7 +59,8 @@ class Threads:
         self._is_training = False
         self._hook(pull)
         self._hook_executor(concurrent.futures.ThreadPoolExecutor)
-        after_import("concurrent.futures.process", lambda each: self._hook_executor(each.ProcessPoolExecutor))
+        guard.SAVING.after_import("concurrent.futures.process",
+                                  lambda each: self._hook_executor(each.ProcessPoolExecutor))
 
     def _hook(self, pull: Callable[[Any, Callable[[], Any]], Any]) -> None:
         kind: Any = queue.Queue
@@ -68,20 +68,23 @@ class Threads:
 
         @functools.wraps(plain_put)
         def put(line: Any, *arguments: Any, **options: Any) -> Any:
-            if place.is_on():
-                self._served.add(line)
-            elif line not in self._produced and self._is_producer():
-                self._produced.add(line)
+            with guard.SAVING:
+                if place.is_on():
+                    self._served.add(line)
+                elif line not in self._produced and self._is_producer():
+                    self._produced.add(line)
             return plain_put(line, *arguments, **options)
 
         @functools.wraps(plain_get)
         def get(line: Any, *arguments: Any, **options: Any) -> Any:
-            if not place.is_on():
-                if line in self._served:
+            with guard.SAVING:
+                if not place.is_on() and line in self._served:
                     self._served.add(threading.current_thread())
-                return plain_get(line, *arguments, **options)
             item = plain_get(line, *arguments, **options)
-            return pull(line, lambda: item) if line in self._produced else item
+            with guard.SAVING:
+                if place.is_on() and line in self._produced:
+                    pull(line, lambda: item)
+            return item
 
         kind.put, kind.get = put, get
 
@@ -91,9 +94,10 @@ class Threads:
         @functools.wraps(plain)
         def submit(executor: Any, work: Any, /, *arguments: Any, **options: Any) -> Any:
             future = plain(executor, work, *arguments, **options)
-            # A library may run a service in this way for as long as the script runs.
-            if place.is_on() and (self._is_training or is_own_file(sys._getframe(1).f_code.co_filename)):
-                self._futures.add(future)
+            with guard.SAVING:
+                # A library may run a service in this way for as long as the script runs.
+                if place.is_on() and (self._is_training or is_own_file(sys._getframe(1).f_code.co_filename)):
+                    self._futures.add(future)
             return future
 
         kind.submit = submit

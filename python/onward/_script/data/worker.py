@@ -5,11 +5,12 @@ teams.py is the rank's side, and has the words. Unpickling an Order puts this fi
 Shared memory belongs to the rank's state. No snapshot has it, since loading one would change it for all.
 """
 import contextlib
+import functools
 import json
 import pickle
 import sys
 import time
-from typing import Any, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 import torch
 from torch.utils.data import _utils
@@ -22,6 +23,7 @@ from ..._variables.ownership import own_modules
 from ..._variables.restore import Restore
 from ..._variables.rules import Kind
 from ..._variables.sight import Sight, undisturbed
+from .. import guard
 from . import generators
 
 NEWS = -2  # in place of a batch's number, for a message to the rank
@@ -43,11 +45,12 @@ class Order(NamedTuple):
 class Reply:
     """`snapshot` is from behind the batch, and `beginning` from before the worker's first."""
 
-    def __init__(self, batch: Any, snapshot: Optional[bytes], beginning: Optional[bytes]) -> None:
-        self.batch, self.snapshot, self.beginning = batch, snapshot, beginning
+    def __init__(self, batch: Any, snapshot: Optional[bytes], beginning: Optional[bytes],
+                 faults: Sequence[guard.Fault] = ()) -> None:
+        self.batch, self.snapshot, self.beginning, self.faults = batch, snapshot, beginning, faults
 
     def pin_memory(self) -> "Reply":
-        return Reply(_utils.pin_memory.pin_memory(self.batch), self.snapshot, self.beginning)
+        return Reply(_utils.pin_memory.pin_memory(self.batch), self.snapshot, self.beginning, self.faults)
 
 
 class News:
@@ -160,7 +163,7 @@ class _Worker:
         if order.resume:
             self._load(order.resume[0])
             for indices in order.resume[1]:
-                self._load_batch(fetcher, indices)
+                self._load_batch(_plain_fetch, fetcher, indices)
             if is_stream:
                 fetcher.dataset_iter = iter(fetcher.dataset)
         elif self._is_in_epoch and self._draws != generators.checksum():  # The epoch was broken off.
@@ -175,9 +178,9 @@ class _Worker:
         return [count_changes(each) if isinstance(each, torch.Tensor) else
                 bytes(sharing.small_bytes(each) or b"") for each in self._shared if not self._writes]
 
-    def _load_batch(self, fetcher: Any, indices: Any) -> Any:
+    def _load_batch(self, plain: Any, fetcher: Any, indices: Any) -> Any:
         before = self._glance()
-        batch = _PLAIN_FETCHES[_base_of(fetcher)](fetcher, indices)
+        batch = plain(fetcher, indices)
         if before != self._glance():
             self._writes = True
             self._tell("writes")
@@ -186,16 +189,16 @@ class _Worker:
             self._tell("misses", f"the random numbers of {found[0]}: give it a seed for each sample")
         return batch
 
-    def fetch_indexed(self, fetcher: Any, indices: Any) -> Any:
-        batch = self._load_batch(fetcher, indices)
+    def fetch_indexed(self, plain: Any, fetcher: Any, indices: Any) -> Any:
+        batch = self._load_batch(plain, fetcher, indices)
         snapshot = self._take_snapshot() if time.monotonic() >= self._due_s else None
         beginning, self._unsent = self._unsent, None
         return Reply(batch, snapshot, beginning) if snapshot or beginning else batch
 
-    def fetch_streamed(self, fetcher: Any, indices: Any) -> Any:
+    def fetch_streamed(self, plain: Any, fetcher: Any, indices: Any) -> Any:
         self._is_in_epoch = self._is_persistent
         try:
-            return self._load_batch(fetcher, indices)
+            return self._load_batch(plain, fetcher, indices)
         except StopIteration:
             self._is_in_epoch = False
             if self._is_persistent:
@@ -219,25 +222,35 @@ def as_tensor(data: bytes) -> Any:
 _PLAIN_FETCHES = {kind: kind.fetch
                   for kind in (_utils.fetch._MapDatasetFetcher, _utils.fetch._IterableDatasetFetcher)}
 _worker: Optional[_Worker] = None  # It outlives the fetcher, which is made anew for each epoch.
+_faults: List[guard.Fault] = []  # The rank has not heard of these.
 
 
-def _base_of(fetcher: Any) -> Any:
-    return next(each for each in _PLAIN_FETCHES if isinstance(fetcher, each))
+def _plain_fetch(fetcher: Any, indices: Any) -> Any:
+    return next(each for kind, each in _PLAIN_FETCHES.items() if isinstance(fetcher, kind))(fetcher, indices)
 
 
 def _fetch(fetcher: Any, order: Any) -> Any:
     global _worker
     if type(order) is Order:
-        fetcher.is_ordered, _worker = True, _worker or _Worker(fetcher)
-        _worker.obey(fetcher, order)
+        # A restore that fails must not go on with other batches.
+        with contextlib.nullcontext() if order.resume or order.draws else guard.SAVING:
+            fetcher.is_ordered = True
+            _worker = _worker or _Worker(fetcher)
+            _worker.obey(fetcher, order)
         order = order.indices
-    if not _worker or not hasattr(fetcher, "is_ordered"):  # The dataset has a loader of its own.
-        return _PLAIN_FETCHES[_base_of(fetcher)](fetcher, order)
-    return (_worker.fetch_streamed if hasattr(fetcher, "dataset_iter") else _worker.fetch_indexed)(
-        fetcher, order)
+    if not hasattr(fetcher, "is_ordered"):  # The dataset has a loader of its own.
+        return _plain_fetch(fetcher, order)
+    hook = _Worker.fetch_streamed if hasattr(fetcher, "dataset_iter") else _Worker.fetch_indexed
+    batch = guard.SAVING.around(functools.partial(hook, _worker), _plain_fetch, fetcher, order)
+    if not _faults:
+        return batch
+    reply = batch if type(batch) is Reply else Reply(batch, None, None)
+    reply.faults, _faults[:] = list(_faults), []
+    return reply
 
 
 def _receive(*parts: Any) -> Order:
+    guard.listen(_faults.append)
     for kind in _PLAIN_FETCHES:
         kind.fetch = _fetch
     return Order(*parts)

@@ -15,7 +15,8 @@ import sys
 import weakref
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
-from ..._ranks.imports import after_import
+from .. import guard
+from ..unbound import Unbound
 from . import compressed, foreign, hdf5, libfiles, mapped, sqlite, temporary
 from .libfiles import check, fetch, library, place_of
 
@@ -34,8 +35,9 @@ def watch(holder: Any) -> None:
 
 def _open_watched(plain: Any, *arguments: Any, **options: Any) -> Any:
     file = plain(*arguments, **options)
-    if file.writable():
-        watch(file)
+    with guard.FILES:
+        if file.writable():
+            watch(file)
     return file
 
 
@@ -66,6 +68,7 @@ def _hook_compressor(module: Any) -> None:
 
 def watch_writers() -> None:
     """Call this before any library is imported."""
+    after_import = guard.FILES.after_import
     for name in ("safetensors.torch", "safetensors.numpy"):
         after_import(name, _hook_safetensors)
     for name in compressed.CLASSES:
@@ -74,11 +77,11 @@ def watch_writers() -> None:
     after_import("mmap", mapped.hook)
     after_import("sqlite3", sqlite.hook)
     after_import("tempfile", temporary.hook)
-    # A partial, like the built-in function, does not become a method in a class.
-    watched = functools.update_wrapper(functools.partial(_open_watched, io.open), io.open)
+    watched = functools.update_wrapper(Unbound(_open_watched, io.open), io.open)
     vars(builtins)["open"] = vars(io)["open"] = watched
 
 
+@guard.FILES.guarded
 def _find_library(path: Any) -> Any:
     """The dynamic linker opens files past the wrappers, and so misses one in the scratch tree."""
     with suspended():
@@ -90,12 +93,12 @@ def _find_library(path: Any) -> Any:
 
 
 def _create_dynamic(spec: Any, *rest: Any) -> Any:
-    spec.origin = _find_library(spec.origin)
+    spec.origin = _find_library(spec.origin) or spec.origin
     return _plain_loaders[1](spec, *rest)
 
 
 def _load_libraries_from_scratch() -> None:
-    vars(ctypes)["_dlopen"] = lambda path, *rest: _plain_loaders[0](_find_library(path), *rest)
+    vars(ctypes)["_dlopen"] = lambda path, *rest: _plain_loaders[0](_find_library(path) or path, *rest)
     vars(sys.modules["_imp"])["create_dynamic"] = _create_dynamic
 
 

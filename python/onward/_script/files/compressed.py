@@ -4,13 +4,13 @@ These formats allow several streams in one file. Each note ends the present stre
 holds anything that a restore would need.
 """
 import contextlib
-import functools
 import inspect
 import io
 import struct
 import weakref
 from typing import Any, Dict, Iterator, List
 
+from .. import guard
 from .libfiles import library, surviving
 
 CLASSES = {"gzip": "GzipFile", "bz2": "BZ2File", "lzma": "LZMAFile"}
@@ -53,18 +53,16 @@ def _file(writer: Any) -> Any:
 
 def hook(module: Any) -> None:
     kind = getattr(module, CLASSES[module.__name__])
-    plain = kind.__init__
-    names = list(inspect.signature(plain).parameters)[1:]
+    names = list(inspect.signature(kind.__init__).parameters)[1:]
 
-    @functools.wraps(plain)
-    def begin(writer: Any, *arguments: Any, **options: Any) -> None:
+    def begin(plain: Any, writer: Any, /, *arguments: Any, **options: Any) -> None:
         plain(writer, *arguments, **options)
         if writer.writable() and isinstance(_file(writer), (io.BufferedWriter, io.BufferedRandom, io.FileIO)):
             given: Dict[str, Any] = {**dict(zip(names, arguments)), **options}
             _writers[writer] = kind, {name: given[name] for name in _OPTIONS if name in given}
             _vouch(writer)
 
-    kind.__init__ = begin
+    guard.FILES.replace(kind, "__init__", begin)
 
 
 def _vouch(writer: Any) -> None:

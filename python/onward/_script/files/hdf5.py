@@ -11,6 +11,7 @@ import sys
 import weakref
 from typing import Any, Dict, Iterable, Iterator, List, Tuple
 
+from .. import guard
 from .libfiles import library, path_of, surviving, suspended
 
 _SUPERBLOCK = struct.Struct("<8sBBBB32sI")  # of version 3, with addresses of 8 bytes
@@ -31,9 +32,10 @@ def hook(h5py: Any) -> None:
     for kind in (h5py.HLObject, h5py.AttributeManager):
         def begin(new: Any, *arguments: Any, _plain: Any = kind.__init__, **options: Any) -> None:
             _plain(new, *arguments, **options)
-            _objects[id(new)] = new
-            if isinstance(new, h5py.File) and _is_writable(new.id):
-                _vouch(new.id)
+            with guard.FILES:
+                _objects[id(new)] = new
+                if isinstance(new, h5py.File) and _is_writable(new.id):
+                    _vouch(new.id)
 
         kind.__init__ = functools.wraps(kind.__init__)(begin)
 

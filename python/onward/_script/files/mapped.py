@@ -4,6 +4,7 @@ import os
 import weakref
 from typing import Any
 
+from .. import guard
 from .libfiles import library, path_of, suspended
 
 _descriptors: Any = weakref.WeakKeyDictionary()  # of the writable mappings
@@ -30,7 +31,7 @@ def hook(module: Any) -> None:
             access = given.get("access") or (
                 module.ACCESS_READ if not given.get("prot", module.PROT_WRITE) & module.PROT_WRITE else
                 module.ACCESS_COPY if given.get("flags", 0) & module.MAP_PRIVATE else module.ACCESS_WRITE)
-            with contextlib.suppress(OSError):
+            with guard.FILES, contextlib.suppress(OSError):
                 with suspended():
                     new.onward_origin = path_of(fileno), given.get("offset", 0), access
                 if access == module.ACCESS_WRITE and given.get("trackfd", True) \

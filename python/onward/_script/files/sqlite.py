@@ -16,6 +16,7 @@ import weakref
 from typing import Any, Callable, Dict, Iterator, List, Optional, Set
 
 from ..._variables.ownership import is_own_file
+from .. import guard
 from . import sqlite_changes, sqlite_log
 from .libfiles import library, path_of, surviving, suspended, warn
 from .sqlite_changes import Change, run
@@ -236,16 +237,18 @@ class _Cursor:
     onward_place: Any = None
     connection: Any
 
-    def execute(self, sql: str, values: Any = (), /) -> Any:
+    def _run(self, plain: Any, sql: str, values: Any) -> Any:
         with self.connection.onward_link.prepare(sql):
-            super().execute(sql, values)  # type: ignore[misc]
+            return plain(sql, values)
+
+    def execute(self, sql: str, values: Any = (), /) -> Any:
+        guard.FILES.around(self._run, super().execute, sql, values)  # type: ignore[misc]
         self.onward_place = [sql, values, 0] if sql.lstrip()[:6].lower() == "select" else None
         return self
 
     def executemany(self, sql: str, values: Any, /) -> Any:
         self.onward_place = None
-        with self.connection.onward_link.prepare(sql):
-            return super().executemany(sql, values)  # type: ignore[misc]
+        return guard.FILES.around(self._run, super().executemany, sql, values)  # type: ignore[misc]
 
     def executescript(self, script: str, /) -> Any:
         connection, level = self.connection, self.connection.isolation_level
@@ -297,11 +300,14 @@ class _Connection:
         return self.cursor().executescript(script)
 
     def _end(self, name: str, *arguments: Any) -> Any:
-        if not self.onward_link.is_closed:
-            self.onward_link.move(self.onward_link.is_in_transaction())
-        result = getattr(super(), name)(*arguments)
-        self.onward_link.end_transaction()
-        return result
+        def end(plain: Any) -> Any:
+            if not self.onward_link.is_closed:
+                self.onward_link.move(self.onward_link.is_in_transaction())
+            result = plain()
+            self.onward_link.end_transaction()
+            return result
+
+        return guard.FILES.around(end, functools.partial(getattr(super(), name), *arguments))
 
     commit = functools.partialmethod(_end, "commit")
     rollback = functools.partialmethod(_end, "rollback")
@@ -332,7 +338,7 @@ def _mix(own: type, kind: type) -> Any:
 
 def _is_followed(path: str) -> bool:
     """The first connection decides, so that one from a restore or from a pool's thread is treated alike."""
-    frame: Any = sys._getframe(2)
+    frame: Any = sys._getframe(4)  # above connect() and its guard
     packages = set()
     while frame and not is_own_file(frame.f_code.co_filename):
         packages.add(frame.f_globals.get("__name__", "").partition(".")[0])
@@ -371,10 +377,7 @@ def _resolve(name: str) -> str:
 
 
 def hook(sqlite3: Any) -> None:
-    plain = sqlite3.connect
-
-    @functools.wraps(plain)
-    def connect(database: Any, *arguments: Any, **options: Any) -> Any:
+    def connect(plain: Any, /, database: Any, *arguments: Any, **options: Any) -> Any:
         names = ("timeout", "detect_types", "isolation_level", "check_same_thread", "factory",
                  "cached_statements", "uri")
         given = {**dict(zip(names, arguments)), **options}
@@ -405,7 +408,8 @@ def hook(sqlite3: Any) -> None:
         _links.add(link)
         return connection
 
-    sqlite3.connect = sqlite3.dbapi2.connect = connect
+    guard.FILES.replace(sqlite3, "connect", connect)
+    sqlite3.dbapi2.connect = sqlite3.connect
 
 
 def begin(run_directory: str, rank: str, start: int, noted: Optional[Dict[str, Any]], restores: bool,

@@ -8,6 +8,8 @@ import re
 import sys
 from typing import Any, Callable, Dict, Iterator, List, Optional
 
+from .. import guard
+
 Change = List[Any]
 _TRIGGER = "onward_trigger_"
 _MOST_ARGUMENTS = 100
@@ -63,6 +65,7 @@ class Triggers:
         create(connection, "onward_values", -1, lambda *values: self._values.extend(values))
         create(connection, "onward_row", 3, self._end_row)
 
+    @guard.FILES.guarded  # SQLite calls this, and would fail the script's statement.
     def _end_row(self, number: int, has_old: int, has_new: int) -> None:
         (table, names), values, self._values = self._tables[number], self._values, []
         self._take(["row", table, dict(zip(names, values)) if has_old else None,

@@ -13,6 +13,7 @@ import zlib
 from typing import Any, Dict, Iterator, List, Optional
 
 from ..._variables.ownership import is_own_file
+from .. import guard
 from .libfiles import suspended, warn
 
 _MARK = "_ow_"  # as in src/files/process.c
@@ -38,24 +39,27 @@ def hook(tempfile: Any) -> None:
     plain = tempfile._get_candidate_names
 
     def get_names() -> Any:
-        caller: Any = sys._getframe(1)
-        maker = caller.f_locals
-        while caller.f_back and caller.f_globals.get("__name__") in ("tempfile", __package__):
-            caller = caller.f_back
-        if os.getpid() != _Own.process or not is_own_file(caller.f_code.co_filename):
-            return plain()
-        return _noting(maker.get("dir"), maker.get("pre", maker.get("prefix")),
-                       maker.get("suf", maker.get("suffix")))
+        with guard.FILES:
+            caller: Any = sys._getframe(1)
+            maker = caller.f_locals
+            while caller.f_back and caller.f_globals.get("__name__") in ("tempfile", __package__):
+                caller = caller.f_back
+            if os.getpid() == _Own.process and is_own_file(caller.f_code.co_filename):
+                return _noting(maker.get("dir"), maker.get("pre", maker.get("prefix")),
+                               maker.get("suf", maker.get("suffix")), plain())
+        return plain()
 
     tempfile._get_candidate_names = get_names
 
 
-def _noting(folder: Any, prefix: Any, suffix: Any) -> Iterator[str]:
-    for name in _make_names():
-        with contextlib.suppress(TypeError):
-            path = os.path.join(os.fsdecode(folder), os.fsdecode(prefix) + name + os.fsdecode(suffix))
-            _Own.roots = [*filter(os.path.exists, _Own.roots[-_MOST_FILES:]), os.path.abspath(path)]
-        yield name
+def _noting(folder: Any, prefix: Any, suffix: Any, plain_names: Iterator[str]) -> Iterator[str]:
+    with guard.FILES:
+        for name in _make_names():
+            with contextlib.suppress(TypeError):
+                path = os.path.join(os.fsdecode(folder), os.fsdecode(prefix) + name + os.fsdecode(suffix))
+                _Own.roots = [*filter(os.path.exists, _Own.roots[-_MOST_FILES:]), os.path.abspath(path)]
+            yield name
+    yield from plain_names
 
 
 def _describe(path: str) -> Optional[List[int]]:
