@@ -151,11 +151,12 @@ static bool add_written(void *context, const char *path, const struct stat *stat
     /* A link that another line adds changes only the time of the inode. */
     int64_t changed_ns = job_time_ns(is_search ? status->st_mtim : status->st_ctim, host);
     bool is_changed = changed_ns >= files.job.line_ns || line->letter == WRITTEN_TREE;
-    bool is_wanted = !host || line->call->is_complete ||
+    bool is_on_jobs_disk = is_changed && mirror_is_on_jobs_disk(path);
+    bool is_wanted = !is_on_jobs_disk || line->call->is_complete ||
                      (line->call->has_own_restart && line->call->action == LINE_END);
     if (is_changed && is_wanted && !table_find(&line->index.outputs, path) &&
         !(is_search && S_ISDIR(status->st_mode)) && table_add(&line->index.outputs, path))
-        mirror_add(path, choose_flags(line, host != 0));
+        mirror_add(path, choose_flags(line, is_on_jobs_disk));
     return line->letter == WRITTEN_TREE ||
            (is_search && (depth < SEARCHED_DEPTH || changed_ns >= files.job.begin_ns));
 }

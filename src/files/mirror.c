@@ -246,10 +246,8 @@ static void keep_bytes(const char *path, const struct stat *status, unsigned fla
                        struct output *output)
 {
     char copy[PATH_MAX], link[PATH_MAX];
-    bool is_linked = !output->host && mirror_links_add(path, status, output->link);
-    /* A container has the run directory on another mount. The launcher then makes the link. */
-    bool is_safe = is_linked || (errno == EXDEV && !output->host && files.rank != LAUNCHER_RANK &&
-                                 status->st_dev == files.run_device);
+    bool is_safe = !output->host && mirror_links_add(path, status, output->link);
+    bool is_linked = *output->link != '-';
     name_copy(output->copy, path, output->host);
     bool needs_copy = !is_safe || (flags & MIRROR_NEEDS_COPY) || mirror_given_size(output) >= 0;
     if (job_path(copy, "%s", output->copy) && (needs_copy || copies_on_suspicion(status, copy)) &&
@@ -360,6 +358,11 @@ static bool keep(void *given_flags, const char *path, const struct stat *status,
     return flags & MIRROR_TREE;
 }
 
+bool mirror_is_on_jobs_disk(const char *path)
+{
+    return entry_host(path) || !mirror_links_can_last(path);
+}
+
 static bool charge(void *bytes, const char *path, const struct stat *status, int depth)
 {
     (void)path, (void)depth;
@@ -375,8 +378,8 @@ static bool has_staged_data(void)
     for (const struct row *row = NULL;
          bytes <= SUSPICION_BYTES && (row = table_next(&mirror.pending, row));) {
         unsigned flags = *(const unsigned *)row->value;
-        if ((flags & MIRROR_SETUP) && entry_host(row->path) && lstat(row->path, &status) == 0 &&
-            (!S_ISDIR(status.st_mode) || (flags & MIRROR_TREE)))
+        if ((flags & MIRROR_SETUP) && mirror_is_on_jobs_disk(row->path) &&
+            lstat(row->path, &status) == 0 && (!S_ISDIR(status.st_mode) || (flags & MIRROR_TREE)))
             path_walk(row->path, charge, &bytes);
         if (bytes > SUSPICION_BYTES)
             files_warn(row->path, "and the other files that the setup has put on this node's disk "
@@ -392,7 +395,7 @@ void mirror_update(void)
     for (int keeps = 0; keeps < 2; keeps++)
         for (struct row *row = NULL; (row = table_next(&mirror.pending, row));) {
             unsigned *flags = row->value;
-            if (skips_setup && (*flags & MIRROR_SETUP) && entry_host(row->path))
+            if (skips_setup && (*flags & MIRROR_SETUP) && mirror_is_on_jobs_disk(row->path))
                 continue;
             if (keeps)
                 path_walk(row->path, keep, flags);

@@ -4,6 +4,7 @@
  *     the output lies                 the mirror has
  *     on a shared disk                a hard link, and a copy if the script may empty the file
  *     on a node's own disk            a copy
+ *     in a shared folder of the job   a hard link outside of that folder, or else a copy
  *
  * The calls do nothing outside of a batch job. The caller holds the lock. */
 #ifndef FILES_MIRROR_H
@@ -31,6 +32,8 @@ void mirror_update(void);
 /* Updates a rank's outputs and those of its children. `record` has the active files. */
 void mirror_note(const struct bytes *record);
 
+/* Returns whether only a copy would outlast the allocation. Such a file may be staged data. */
+bool mirror_is_on_jobs_disk(const char *path);
 /* Makes a blob of the mirror's copy, if that has the file's present bytes. */
 bool mirror_lend(const char *path, const char *blob);
 /* Returns the size that the script had given the file before the task wrote to it, or -1. */

@@ -5,8 +5,11 @@
 
 #include "files/mirror_index.h"
 
-/* Gives the file a link unless it has one. `name` becomes the link's name, or "-". */
+/* Gives the file a link unless it has one. `name` becomes the link's name, or "-". Returns
+ * whether the file has a link, or can get one from the launcher. */
 bool mirror_links_add(const char *path, const struct stat *status, char name[MIRROR_NAME_BYTES]);
+/* Returns false if the file's links could only lie in folders that may end with the allocation. */
+bool mirror_links_can_last(const char *path);
 /* Removes the link of that name, if it is the last one of its file. */
 void mirror_links_release(const char *name);
 /* Does so for all links, now and then. A person may delete outputs to make room. */

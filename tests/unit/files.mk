@@ -15,4 +15,5 @@ tests_unit_files_test_first_inputs_CPPFLAGS = $(files_test_cppflags)
 tests_unit_files_test_first_inputs_LDADD = $(files_test_ldadd)
 tests_unit_files_test_mirror_SOURCES = tests/unit/files/test_mirror.c tests/unit/files/starts.h
 tests_unit_files_test_mirror_CPPFLAGS = $(files_test_cppflags)
+tests_unit_files_test_mirror_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=link,--wrap=stat,--wrap=statfs,--wrap=statx
 tests_unit_files_test_mirror_LDADD = $(files_test_ldadd)

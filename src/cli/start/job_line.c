@@ -40,6 +40,7 @@ struct search {
     char base[PATH_MAX];
     char reason[TEXT_BYTES]; /* why an older task is not this line's, or "" */
     char repeat[TEXT_BYTES]; /* why a complete task does not spare this line its run, or "" */
+    bool has_lost_task;      /* The line was unfinished, and its run directory is gone. */
 };
 
 static struct {
@@ -144,11 +145,30 @@ static bool has_other_inputs(struct search *search, const struct candidate *cand
     return verdict.is_changed;
 }
 
-static void note_unfinished(struct search *search, const json_t *entry, const char *difference)
+static void count_replaced(const json_t *entry)
 {
     int replaced = (int)event_number(entry, "replaced") + 1;
     if (replaced > decision.line.replaced)
         decision.line.replaced = replaced;
+}
+
+/* The entry's run directory is gone, and with it the budget of requeues. */
+static void note_lost(struct search *search, const json_t *entry)
+{
+    const char *task = event_text(entry, "task");
+    json_t *words = line_entry_match(entry, search->own, NULL);
+    if (words && job_book_read_end(&decision.line.book, task) == LINE_IS_OPEN) {
+        search->has_lost_task = true;
+        count_replaced(entry);
+        snprintf(search->reason, sizeof search->reason, "the run directory of task %s is gone",
+                 task);
+    }
+    json_decref(words);
+}
+
+static void note_unfinished(struct search *search, const json_t *entry, const char *difference)
+{
+    count_replaced(entry);
     snprintf(search->reason, sizeof search->reason, "the unfinished task %s had %s",
              event_text(entry, "task"), difference);
 }
@@ -166,6 +186,8 @@ static bool weigh(struct search *search, json_t *entry, struct candidate *candid
         json_equal(json_object_get(entry, "words"), json_object_get(search->own, "words"));
     bool is_earlier = strcmp(event_text(entry, "allocation"), decision.line.book.allocation) != 0;
     struct rundir *rundir = job_book_open_task(entry, &candidate->is_complete);
+    if (!rundir && is_earlier)
+        note_lost(search, entry);
     if (rundir && (is_earlier || is_same))
         candidate->words = line_entry_match(entry, search->own, &difference);
     bool is_last_resort = rundir && is_earlier && !candidate->words && !candidate->is_complete;
@@ -351,6 +373,16 @@ static int begin_task(struct search *search, struct error *error)
     return code;
 }
 
+static int count_lost_name(const struct search *search, const char *name, json_t *entry,
+                           struct error *error)
+{
+    if (access(search->base, F_OK) != 0)
+        say("warning: %s: expected --dir with a folder that outlasts the allocation",
+            search->reason);
+    json_object_set_new(entry, "replaced", json_integer(decision.line.replaced));
+    return run_file_save(decision.line.book.path, name, json_incref(entry), error);
+}
+
 /* The name decides which task this is. Another job gets no word of a complete task forgiven. */
 static int take_named_task(struct search *search, struct error *error)
 {
@@ -370,15 +402,18 @@ static int take_named_task(struct search *search, struct error *error)
         found.words = line_entry_match(found.entry, search->own, NULL);
     if (found.words)
         put_input_back(search, found.entry, rundir);
+    if (!rundir && is_listed && is_earlier)
+        note_lost(search, found.entry);
     rundir_close(rundir);
     found.has_other_inputs = true; /* The start compares them. */
     if (found.words)
         take(search, &found);
     json_t *listed = found.words ? found.entry : search->own;
     json_object_set_new(listed, "is_named", json_true());
-    int code = is_listed     ? ONWARD_OK
-               : found.words ? job_book_add(&decision.line.book, listed, false, error)
-                             : add_own(search, task, false, error);
+    int code = search->has_lost_task ? count_lost_name(search, name, found.entry, error)
+               : is_listed           ? ONWARD_OK
+               : found.words         ? job_book_add(&decision.line.book, listed, false, error)
+                                     : add_own(search, task, false, error);
     json_decref(found.entry);
     json_decref(found.words);
     return code == ONWARD_ERR_IN_USE ? ONWARD_OK : code;
@@ -417,12 +452,12 @@ static bool has_task(const char *directory, const char *task)
 }
 
 /* The next allocation lacks this node's own disk, and the script may remove a folder that it has
- * made. A task then goes to the directory of submission. A name of the user's may stand for another
- * task in each folder, so only such a disk moves a new task with one. */
+ * made, or that has lost the line's task before. A task then goes to the directory of submission. A
+ * name of the user's may stand for another task in each folder, so only such a disk moves a new
+ * task with one. */
 static void choose_base(const struct search *search, const struct batch_job *job)
 {
     char base[PATH_MAX];
-    struct timespec birth;
     const char *task = search->options->task, *home = getenv("HOME"), *safe = job->directory;
     if (search->options->directory || batch_variable("ONWARD_DIR") || job->is_interactive ||
         has_task(".", task))
@@ -431,8 +466,9 @@ static void choose_base(const struct search *search, const struct batch_job *job
         safe = home;
     bool is_made = script_start_has_job_step(search->record) && safe &&
                    (!task || has_task(safe, task)) && job->begin_s > 0 &&
-                   file_read_birth(".", &birth) && (double)(birth.tv_sec + 1) >= job->begin_s;
-    if (safe && access(safe, W_OK) == 0 && (is_made || is_on_own_disk(".", safe)) &&
+                   !folder_is_older(".", job->begin_s - 1);
+    if (safe && access(safe, W_OK) == 0 &&
+        (is_made || search->has_lost_task || is_on_own_disk(".", safe)) &&
         file_join(base, sizeof base, safe, "onward-runs", NULL) == ONWARD_OK)
         setenv("ONWARD_DIR", base, 1);
 }
@@ -464,7 +500,12 @@ static int decide(struct search *search, bool again, struct error *error)
         return take_named_task(search, error);
     if (decision.line.book.may_have_unlisted)
         list_older_tasks(search);
-    return take_free_task(search) ? ONWARD_OK : begin_task(search, error);
+    if (take_free_task(search))
+        return ONWARD_OK;
+    if (search->has_lost_task)
+        choose_base(search, &job);
+    code = rundir_base(directory, search->base, sizeof search->base, error);
+    return code == ONWARD_OK ? begin_task(search, error) : code;
 }
 
 const struct job_line *job_line_find(const struct launch_options *options,

@@ -157,7 +157,8 @@ static bool is_worth_it(const struct rundir *rundir, const struct supervise_resu
     bool allows =
         requeue_budget_allows(&budget, gain, line->replaced, json_object_size(stored) == 0);
     if (!allows && is_saved)
-        say("job %s is not requeued: its line has changed %d times, and began anew each time",
+        say("job %s is not requeued: its line has changed or lost its task %d times, and began "
+            "anew each time",
             batch_job(), line->replaced);
     else if (!allows)
         say("job %s is not requeued: the task has saved nothing new in %d allocations", batch_job(),

@@ -132,18 +132,24 @@ void job_book_note_end(const struct job_book *book, const char *task, enum line_
         run_file_save(book->path, name, json_pack("{s:i}", "end", end), NULL);
 }
 
-static bool have_all_ended(const struct job_book *book, enum line_end least)
+enum line_end job_book_read_end(const struct job_book *book, const char *task)
 {
     char name[RUNDIR_TASK_BYTES + 8];
+    snprintf(name, sizeof name, "%s.ended", task);
+    json_t *note = run_file_load(book->path, name);
+    enum line_end end = (enum line_end)event_number(note, "end");
+    json_decref(note);
+    return end;
+}
+
+static bool have_all_ended(const struct job_book *book, enum line_end least)
+{
     json_t *entries = job_book_list(book);
     bool have_ended = json_array_size(entries) > 0;
     for (size_t i = 0; i < json_array_size(entries); i++) {
         const json_t *entry = json_array_get(entries, i);
-        snprintf(name, sizeof name, "%s.ended", event_text(entry, "task"));
-        json_t *note = run_file_load(book->path, name);
         have_ended |= event_number(entry, "replaced") > 0;
-        have_ended &= event_number(note, "end") >= least;
-        json_decref(note);
+        have_ended &= job_book_read_end(book, event_text(entry, "task")) >= least;
     }
     json_decref(entries);
     return have_ended;

@@ -48,6 +48,7 @@ bool job_book_has_unfinished_task(const struct job_book *book);
 
 enum line_end { LINE_IS_OPEN, LINE_HAS_RUN, LINE_IS_PASSED_OVER };
 void job_book_note_end(const struct job_book *book, const char *task, enum line_end end);
+enum line_end job_book_read_end(const struct job_book *book, const char *task);
 /* Returns whether the script has gone on behind all of its lines. */
 bool job_book_has_ended(const struct job_book *book);
 /* Returns when a line has last written to the book before that time, or 0. */

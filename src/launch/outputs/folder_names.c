@@ -154,8 +154,7 @@ static bool resolve(const char *given, char path[PATH_MAX], int depth)
 
 static bool is_older(const char *path, double begin_s)
 {
-    struct timespec birth;
-    return file_read_birth(path, &birth) && (double)(birth.tv_sec + CLOCK_SKEW_S) < begin_s;
+    return folder_is_older(path, begin_s - CLOCK_SKEW_S);
 }
 
 static int has_data(const char *path, const struct stat *status, int kind, struct FTW *place)

@@ -2,6 +2,8 @@
  * A folder in /dev/shm stands for such a disk. */
 #include "starts.h"
 
+#include <sys/vfs.h>
+
 #include "base/job_files.h"
 #include "files/line.h"
 
@@ -15,6 +17,54 @@ int gethostname(char *name, size_t length)
 {
     snprintf(name, length, "n%d", first_node + rank);
     return 0;
+}
+
+/* ---- the site's file systems ---- */
+
+static char project[PATH_MAX]; /* No link leads out of this folder, as under a project's quota. */
+static bool is_shm_shared;     /* /dev/shm stands for a network file system, */
+static bool is_shm_new;        /* which may have been made for this job. */
+
+int __real_link(const char *from, const char *to), __wrap_link(const char *from, const char *to);
+int __real_stat(const char *, struct stat *), __wrap_stat(const char *, struct stat *);
+int __real_statfs(const char *, struct statfs *), __wrap_statfs(const char *, struct statfs *);
+int __real_statx(int, const char *, int, unsigned, struct statx *);
+int __wrap_statx(int, const char *, int, unsigned, struct statx *);
+
+int __wrap_link(const char *from, const char *to)
+{
+    char real[PATH_MAX];
+    if (!path_below(from, project) || (path_resolve(to, real) && path_below(real, project)))
+        return __real_link(from, to);
+    errno = EXDEV;
+    return -1;
+}
+
+/* The site owns that file system, also if root runs this test. */
+int __wrap_stat(const char *path, struct stat *status)
+{
+    int result = __real_stat(path, status);
+    if (is_shm_shared && !strcmp(path, "/dev/shm"))
+        status->st_uid = geteuid() + 1;
+    return result;
+}
+
+int __wrap_statfs(const char *path, struct statfs *system)
+{
+    int result = __real_statfs(path, system);
+    if (is_shm_shared && path_below(path, "/dev/shm"))
+        system->f_type = 0x6969; /* NFS */
+    return result;
+}
+
+/* Only the disk's folder is as new as the job. */
+int __wrap_statx(int at, const char *path, int flags, unsigned mask, struct statx *status)
+{
+    int result = __real_statx(at, path, flags, mask, status);
+    bool is_new = path_below(path, disk) || (is_shm_new && path_below(path, "/dev/shm"));
+    status->stx_mask |= STATX_BTIME;
+    status->stx_btime.tv_sec = is_new ? time(NULL) : 1;
+    return result;
 }
 
 /* The launcher is a process of its own. */
@@ -240,12 +290,86 @@ START_TEST(removed_checkpoints_never_pile_up)
 }
 END_TEST
 
+static void write_large(const char *path)
+{
+    put(path, "w", "large");
+    DO(truncate(path, 5 << 20));
+}
+
+START_TEST(a_link_stays_within_its_project)
+{
+    ck_assert(path_join(project, home, "/project"));
+    DO(mkdir(project, 0777));
+    DO(mkdir("project/out", 0777));
+    launch(LINE_BEGIN, false, 0);
+    START (1, FRESH) {
+        DO(onward_files_end_setup());
+        write_large("project/out/model");
+        note(1);
+    }
+    ck_assert_str_ne(matching("project/.onward-links-*/*"), "");
+    launch(LINE_END, false, 0);
+    ck_assert_str_eq(matching("run/files/job/copies/*"), "");
+    path_remove_tree("project/out");
+    launch(LINE_BEGIN, false, 0);
+    START (2, 1) {
+        ck_assert_pstr_eq(onward_files_warning(), NULL);
+    }
+    HOLDS("project/out/model", "large");
+    launch(LINE_DISCARD, true, 0);
+    ck_assert_str_eq(matching("project/.onward-links-*"), "");
+}
+END_TEST
+
+static void outlive_the_disk(void)
+{
+    is_shm_shared = true;
+    begin_job();
+    START (1, FRESH) {
+        pid_t child = check_fork();
+        if (child == 0) {
+            write_large(on_disk(0, "staged"));
+            DO(truncate(on_disk(0, "staged"), LARGE_BYTES));
+            _exit(0);
+        }
+        await_child(child);
+        DO(onward_files_end_setup());
+        note(1);
+        write_large(on_disk(0, "model"));
+        note(2);
+    }
+    launch(LINE_END, false, 0);
+    ck_assert_int_eq(job_files_used_bytes(run) >> 20, is_shm_new ? 5 : 0); /* no staged data */
+    path_remove_tree(disk);
+    launch(LINE_BEGIN, false, 0);
+    START (2, 2) {
+    }
+    HOLDS(on_disk(0, "model"), "large");
+    launch(LINE_DISCARD, true, 0);
+    path_remove_tree(disk);
+}
+
+START_TEST(a_link_lies_outside_of_the_jobs_folder)
+{
+    outlive_the_disk();
+}
+END_TEST
+
+START_TEST(a_file_system_of_the_job_needs_copies)
+{
+    is_shm_new = true;
+    outlive_the_disk();
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {
         each_disk_moves_with_its_rank,         a_disk_that_is_cleared_under_the_program_is_named,
         a_complete_line_fills_each_disk_again, an_output_beyond_the_limit_is_named_at_once,
         a_large_output_is_still_rolled_back,   a_killed_job_has_kept_its_outputs_too,
-        a_lock_of_the_program_stays,           removed_checkpoints_never_pile_up};
+        a_lock_of_the_program_stays,           removed_checkpoints_never_pile_up,
+        a_link_stays_within_its_project,       a_link_lies_outside_of_the_jobs_folder,
+        a_file_system_of_the_job_needs_copies};
     return run_tests("mirror", tests, sizeof tests / sizeof *tests);
 }
