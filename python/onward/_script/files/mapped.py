@@ -39,6 +39,9 @@ def hook(module: Any) -> None:
                     library.onward_files_mapped(own)
             return new
 
+        def __repr__(self) -> str:  # The built-in type has its module in its name.
+            return str(super().__repr__()).replace("<mmap ", "<mmap.mmap ", type(self) is mmap)
+
     module.mmap = mmap
 
 
