@@ -34,6 +34,7 @@ slurm_tests = \
 	tests/slurm/recipes.slurm \
 	tests/slurm/recipe_jobs.slurm \
 	tests/slurm/grow.slurm \
+	tests/slurm/stacks.slurm \
 	tests/slurm/trainers.slurm \
 	tests/slurm/script.slurm \
 	tests/slurm/job_strikes.slurm \
@@ -60,4 +61,4 @@ EXTRA_DIST += tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/
 EXTRA_DIST += tests/slurm/recipe_inputs
 EXTRA_DIST += tests/slurm/generated/cluster.py tests/slurm/generated/compare.py tests/slurm/generated/compose.py
 EXTRA_DIST += tests/slurm/generated/run.py tests/slurm/generated/work.c tests/slurm/generated/work.py
-EXTRA_DIST += tests/slurm/tally.c tests/slurm/tally.sh tests/slurm/submitter.py
+EXTRA_DIST += tests/slurm/tally.c tests/slurm/tally.sh tests/slurm/submitter.py tests/slurm/stack.py

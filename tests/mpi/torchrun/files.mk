@@ -31,11 +31,13 @@ EXTRA_DIST += tests/mpi/lib/torchrun.sh tests/mpi/torchrun/held_orders.c tests/m
 	tests/script/shapes_objects.py tests/script/test_objects.py tests/script/test_harmless.py
 
 # 2,000 scripts take over an hour of a core. As a test for each hundred, they use all cores and can be resumed.
+# The last four hundreds run on the newer Pythons.
 first_seeds = 0 100 200 300 400 500 600 700 800 900 1000 1100 1200 1300 1400 1500 1600 1700 1800 1900
 generated_tests = $(first_seeds:%=tests/generated/seeds-%.mpi)
 $(generated_tests):
 	@$(MKDIR_P) tests/generated && first=$$(echo $@ | tr -cd 0-9) && \
-		echo "ONWARD_TEST_SEEDS=$$first:$$((first + 100)) exec sh '$(abs_srcdir)/tests/mpi/torchrun/script_generated.mpi'" >$@
+		case $$first in 1[67]00) stack=python3.13 ;; 1[89]00) stack=python3.14 ;; *) stack= ;; esac && \
+		echo "ONWARD_TEST_STACK=$$stack ONWARD_TEST_SEEDS=$$first:$$((first + 100)) exec sh '$(abs_srcdir)/tests/mpi/torchrun/script_generated.mpi'" >$@
 check-generated: scenario_logs = $(generated_tests:.mpi=.log)
 check-generated: all $(generated_tests)
 	@$(run_scenarios)
