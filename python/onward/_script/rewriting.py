@@ -31,13 +31,12 @@ import sys
 import types
 from typing import Any, Callable, Collection, Dict, List, Optional, Set
 
-from .._variables.ownership import is_own_file
+from .._variables.ownership import installed_package, is_own_file, is_standard
 from . import guard, library_loops
 
 # These files of libraries usually have a training loop. library_loops.py picks functions of the others.
 _TRAINERS = re.compile(r"/(\w*trainer|train|\w*loops?|\w*runner|combined_loader)\.py$")
-_NEVER = re.compile(r"-packages/(torch|deepspeed|numpy|datasets|wandb|mlflow|click|_pytest)/"
-                    r"|/lib/python[\d.]+/(?!\w+-p)")
+_NEVER = ("torch", "deepspeed", "numpy", "datasets", "wandb", "mlflow", "click", "_pytest")
 _COMPILERS = re.compile(r"jit|vectorize|kernel|compile|script|cuda|stencil")
 _WORDS = re.compile(rb"backward|step|train|update|optim|epoch|fit|next\(")
 _TRAINING_NAMES = "backward run_backward grad fit learn train_step train_epoch train_one_epoch".split()
@@ -326,7 +325,8 @@ def read_learned(run: str) -> Set[str]:
 
 
 def can_learn(path: str) -> bool:
-    return path.endswith(".py") and not _NEVER.search(path) and not path.startswith(os.path.dirname(__file__))
+    return path.endswith(".py") and installed_package(path) not in _NEVER and not is_standard(path) \
+        and not path.startswith(os.path.dirname(__file__))
 
 
 def install() -> None:
