@@ -323,12 +323,14 @@ class Iterators:
 
     def _is_replayed(self, record: Record, loops: List[Any]) -> bool:
         """Outside of a running loop, a wrapper such as zip is copied by its protocol, and an object by its
-        fields. A generator that a new start will lack, and has no call for, goes by its protocol too."""
+        fields. An iterator that a new start will lack, and has no call for, goes by its protocol too."""
         iterator = record.get()
         if any(loop.iterator is iterator for loop in loops if iterator is not None):
             return True
-        if type(iterator) is GeneratorType and record.origin is None \
-                and not (record.trains or record.has_ended or self._is_made_on_the_way(record, loops)):
+        has_protocol = not record.has_ended if type(iterator) is GeneratorType else \
+            kind_of(type(iterator)) is Kind.ITERATOR and not is_loader_iterator(iterator)
+        if has_protocol and record.origin is None \
+                and not (record.trains or self._is_made_on_the_way(record, loops)):
             return False
         return type(iterator) not in TRANSPARENT and kind_of(type(iterator)) in (Kind.ITERATOR, Kind.CALLS)
 
