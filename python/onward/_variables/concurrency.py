@@ -70,8 +70,12 @@ def _make_gpu_event(kind: Any) -> Any:
 
 
 def _get_executor(executor: Any) -> Any:
-    options = {name: getattr(executor, f"_{name}") for name in ("max_workers", "initializer", "initargs")
-               if hasattr(executor, f"_{name}")}
+    if hasattr(executor, "_create_worker_context"):  # a pool of threads, from Python 3.14 on
+        worker = executor._create_worker_context()
+        initializer, arguments = worker.initializer, worker.initargs
+    else:
+        initializer, arguments = executor._initializer, executor._initargs
+    options = {"max_workers": executor._max_workers, "initializer": initializer, "initargs": arguments}
     context = getattr(executor, "_mp_context", None)
     return options, context and context.get_start_method(), \
         bool(getattr(executor, "_shutdown", False) or getattr(executor, "_shutdown_thread", False))
@@ -92,14 +96,24 @@ def _put_executor(executor: Any, state: Any) -> None:
 
 
 def _get_pool(pool: Any) -> Any:
-    return (pool._processes, pool._initializer, pool._initargs), pool._state == "RUN"
+    """The default way to start a process depends on the version of Python."""
+    has_threads = isinstance(pool, sys.modules["multiprocessing.pool"].ThreadPool)
+    return (pool._processes, pool._initializer, pool._initargs), pool._state == "RUN", \
+        None if has_threads else pool._ctx.get_start_method()
+
+
+def _open_pool(pool: Any, state: Any) -> Any:
+    method = state[2] if len(state) > 2 else None  # An older copy lacks it.
+    context = {"context": sys.modules["multiprocessing"].get_context(method)} if method else {}
+    type(pool).__init__(pool, *state[0], **context)
+    return pool
 
 
 def _put_pool(pool: Any, state: Any) -> None:
     if not state[1]:
         pool.terminate()
     elif pool._state != "RUN":
-        type(pool).__init__(pool, *state[0])
+        _open_pool(pool, state)
 
 
 def _get_command(child: Any) -> Any:
@@ -185,7 +199,8 @@ ROWS: Dict[Any, Calls] = {
     **dict.fromkeys(torch_private.EVENTS, _anew(_make_gpu_event)),
     **dict.fromkeys(("concurrent.ThreadPoolExecutor", "concurrent.ProcessPoolExecutor"), Calls(
         _get_executor, _put_executor, lambda kind, state: _open_executor(object.__new__(kind), state))),
-    "multiprocessing.Pool": Calls(_get_pool, _put_pool, lambda kind, state: kind(*state[0])),
+    "multiprocessing.Pool": Calls(_get_pool, _put_pool,
+                                  lambda kind, state: _open_pool(object.__new__(kind), state)),
     **{f"multiprocessing.{name}": _anew(_of_processes(name)) for name in ("Lock", "RLock", "Condition")},
     **dict.fromkeys(("multiprocessing.SemLock", "_multiprocessing.SemLock", "multiprocessing.Barrier",
                      "multiprocessing.BaseProxy"), Calls(lambda _: None, lambda *_: None)),

@@ -76,7 +76,7 @@ def bytes_as_tensor(data: bytes) -> Any:
 def array_bytes(array: Any) -> Any:
     """Shares the memory of a contiguous and writable array."""
     numpy = sys.modules["numpy"]
-    flat = numpy.require(array, requirements="CWE").reshape(-1)
+    flat = numpy.require(array, requirements=["C", "W", "E"]).reshape(-1)
     return torch.frombuffer(flat.view("uint8"), dtype=torch.uint8) if flat.nbytes else \
         torch.empty(0, dtype=torch.uint8, device="cpu")
 

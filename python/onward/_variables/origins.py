@@ -1,10 +1,12 @@
 """Reads in the source where a variable is assigned, and how it is used."""
 import ast
 import functools
+import warnings
 import weakref
 from typing import Any, Dict, List, NamedTuple, Set
 
 _SCOPES = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Lambda)
+_BRANCHES = (ast.If, ast.ExceptHandler, getattr(ast, "match_case", ast.If))
 # By their ids. The source does not show when a method runs, so a hook notes these objects.
 made_outside_loops: "weakref.WeakValueDictionary[int, Any]" = weakref.WeakValueDictionary()
 
@@ -16,7 +18,8 @@ class Store(NamedTuple):
 
 def _parse(path: str) -> ast.Module:
     try:
-        with open(path, "rb") as file:
+        with open(path, "rb") as file, warnings.catch_warnings():
+            warnings.simplefilter("ignore")  # From Python 3.12 on, an odd escape in a text would show again.
             return ast.parse(file.read())
     except (OSError, SyntaxError, ValueError):
         return ast.parse("")
@@ -33,7 +36,7 @@ def stores(path: str, first_line: int) -> Dict[str, List[Store]]:
                 found.setdefault(each.id, []).append(Store(each.lineno, is_occasional))
             elif not isinstance(each, _SCOPES):
                 search(each, is_in_loop or isinstance(each, (ast.For, ast.While)),
-                       is_occasional or is_in_loop and isinstance(each, (ast.If, ast.ExceptHandler)))
+                       is_occasional or is_in_loop and isinstance(each, _BRANCHES))
 
     tree = _parse(path)
     for scope in ast.walk(tree) if first_line else [tree]:
