@@ -176,6 +176,8 @@ python_files = \
 	python/onward/_variables/figures.py \
 	python/onward/_variables/frames.py \
 	python/onward/_variables/functions.py \
+	python/onward/_variables/insides.py \
+	python/onward/_variables/iterator_tools.py \
 	python/onward/_variables/kept.py \
 	python/onward/_variables/generator_calls.py \
 	python/onward/_variables/harmless.py \
@@ -190,6 +192,7 @@ python_files = \
 	python/onward/_variables/ownership.py \
 	python/onward/_variables/protocol.py \
 	python/onward/_variables/restore.py \
+	python/onward/_variables/retained.py \
 	python/onward/_variables/rows.py \
 	python/onward/_variables/rules.py \
 	python/onward/_variables/settings.py \

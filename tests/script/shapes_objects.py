@@ -1,10 +1,15 @@
 """Trainings that make or change objects after their first step: python shapes_objects.py NAME."""
+import array
 import collections
 import concurrent.futures
+import configparser
 import contextlib
+import contextvars
 import csv
 import dataclasses
+import decimal
 import functools
+import graphlib
 import hashlib
 import itertools
 import logging
@@ -12,12 +17,16 @@ import mmap
 import multiprocessing
 import os
 import queue
+import random
 import re
+import sched
 import subprocess
 import sys
+import tempfile
 import threading
 import types
 import weakref
+import xml.etree.ElementTree
 
 import numpy
 import torch
@@ -164,7 +173,8 @@ def late_wrapper():
     for step in range(STEPS):
         if step == 3:
             model = nn.parallel.DistributedDataParallel(plain.requires_grad_(True), bucket_cap_mb=0.001)
-            model.register_comm_hook(seen, note)
+            if hasattr(model, "_comm_hooks"):  # An older PyTorch hides its hooks, and a copy says so.
+                model.register_comm_hook(seen, note)
         train(model, optimizer)
     return plain, seen
 
@@ -283,17 +293,18 @@ def concurrency():
         local.sum = getattr(local, "sum", 0) + step
         if step == 4:
             done.set()
-            pool = concurrent.futures.ThreadPoolExecutor(1)
+            pool = concurrent.futures.ThreadPoolExecutor(1, initializer=setattr, initargs=(local, "sum", -1))
             late = [queue.LifoQueue(3), threading.Condition(), threading.Semaphore(2), pool.submit(abs, -3),
                     Worker(),
                     subprocess.Popen(["true"]), multiprocessing.get_context("fork").Process(target=int)]
             late[0].put(1), late[3].result(), late[4].start(), late[4].join(), late[5].wait()
             late[6].start(), late[6].join()
+            forks = multiprocessing.get_context("fork").Pool(1, lambda: os.environ.update(FORKED="yes"))
     with late[1], late[2], locks[5]:
         late[4].join(), late[6].join()
         return ([best.get() for _ in range(STEPS)], simple.qsize(), len(locks), done.is_set(), shared.value,
                 local.sum, late[0].get(), late[3].result(), late[4].result, late[5].wait(), late[6].exitcode,
-                pool.submit(abs, -4).result())
+                pool.submit(getattr, local, "sum").result(), forks.apply(os.getenv, ["FORKED"]))
 
 
 def loggers():
@@ -379,7 +390,8 @@ class Connected:
 def odd_objects():
     model, optimizer = begin()
     scaler = torch.cuda.amp.GradScaler(growth_interval=3)
-    torch.amp.GradScaler.__init__(scaler, "cpu", growth_interval=3)
+    if hasattr(torch.amp, "GradScaler"):  # That of an older PyTorch needs a GPU, and stays off.
+        torch.amp.GradScaler.__init__(scaler, "cpu", growth_interval=3)
     wrapped, sealed, sparse = [Wrapped(torch.zeros(2000))], [Sealed()], torch.eye(3).to_sparse()
     numbers, take, late, seen = itertools.count(), itertools.count().__next__, None, []
     pairs = {"it": enumerate(iter(list(range(100, 200)))).__next__}
@@ -406,6 +418,174 @@ def odd_objects():
             seen,
             sparse.to_dense(), late[1].count, late[2].span(), late[3:5], late[5][1], late[6],
             late[7].to_dense())
+
+
+@dataclasses.dataclass
+class Batch:
+    x: torch.Tensor
+    names: list
+
+
+def take_turns():
+    one, other = torch.randn(4, 4), torch.randn(4, 4)
+    while True:
+        yield one
+        yield other
+
+
+def from_a_list(knobs):
+    kept = [Batch(torch.randn(4, 4), [index]) for index in range(5)]
+    while True:
+        for each in kept:
+            yield each, knobs["scale"]
+
+
+def retained_batches():
+    """A variable has a batch that another holder keeps. `knobs` is the same object for all its holders."""
+    import drawing_library
+    import onward
+    model, optimizer = begin()
+    pairs = itertools.cycle(DataLoader(list(zip(Items(20).x, range(20))), 4, shuffle=True))
+    tables = itertools.cycle({"x": torch.randn(4, 4), "more": [index]} for index in range(3))
+    shared, turns, seen = itertools.cycle(DataLoader(Items(12), 4, num_workers=1)), take_turns(), []
+    left_out = onward.ignore({index: [torch.randn(4, 4)] for index in range(5)})
+    for epoch in range(2):
+        knobs = {"scale": 1.0}
+        listed = from_a_list(knobs)
+        for pair, table, x, turn, (batch, scale) in itertools.islice(
+                zip(pairs, tables, shared, turns, listed), 3 + 12 * epoch):
+            ignored, cached = left_out[len(seen) % 5], drawing_library.look_up(len(seen) % 5)
+            update(model, optimizer, pair[0] + table["x"] + x + turn + batch.x + ignored[0] + cached[0])
+            seen.append((pair[1].tolist(), table["more"][0], batch.names[0], scale))
+            knobs["scale"] *= 0.9
+    return model, seen
+
+
+def kept_batches_of_processes():
+    model, optimizer = begin()
+    kept, late = [], None
+    for x in DataLoader(Items(4 * STEPS), 4, num_workers=1):
+        update(model, optimizer, x)
+        kept.append(x)
+        late = torch.zeros(2).share_memory_() if len(kept) == 4 else late
+    return [each.is_shared() for each in (late, *kept)]
+
+
+@functools.lru_cache(maxsize=4, typed=True)
+def noise(index, *_, scale=1):
+    return torch.randn(4, 4) * scale
+
+
+class Cached:
+    @functools.cache
+    def __getitem__(self, index):
+        return [random.random()]
+
+    @property
+    @functools.lru_cache(1)
+    def late(self):
+        return random.random()
+
+    @functools.cached_property
+    def lazy(self):
+        return random.random()
+
+
+def caches():
+    model, optimizer = begin()
+    items, draw, seen = Cached(), functools.cache(random.randrange), []
+    show = functools.singledispatch(lambda _: "any")
+    for step in range(STEPS):
+        if step == 4:
+            @functools.lru_cache(3)
+            def walk(n):
+                return n and walk(n - 1) + random.random()
+
+            show.register(int, lambda _: "int")
+        if step == 5:
+            del items.lazy
+        update(model, optimizer, noise(random.randrange(3)) + noise(1.0, "a", scale=step % 2))
+        items[step % 5].append(step)
+        seen.append((items[step % 5][:], items.lazy, draw(99 + step % 6), show(step),
+                     step >= 4 and (items.late, walk(step % 5))))
+    return model, seen, noise.cache_info(), walk.cache_info(), walk.__name__
+
+
+def exit_stacks():
+    model, optimizer = begin()
+    seen = []
+
+    @contextlib.contextmanager
+    def block(name):
+        yield
+        seen.append(name)
+
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(block("early"))
+        for epoch in range(2):
+            with contextlib.ExitStack() as inner:
+                inner.enter_context(block(epoch))
+                for step in range(STEPS // 2):
+                    train(model, optimizer)
+                    inner.callback(seen.append, (epoch, step))
+                    if (epoch, step) == (0, 4):
+                        file, other = stack.enter_context(open("late", "w")), contextlib.ExitStack()
+                        stack.callback(lambda: print(len(seen), file=file))
+                        other.push(lambda *_: seen.append("pushed"))
+                        weakref.finalize(other, lambda: None)
+                        last = weakref.finalize(model, lambda word: seen.append(word), "finalized")
+    other.close(), last()
+    return seen, file.closed, open("late").read()
+
+
+def standard_containers():
+    def make():
+        return types.SimpleNamespace(
+            chain=collections.ChainMap({}, {}), counter=collections.Counter(), user=collections.UserList(),
+            array=array.array("i"), weak=weakref.WeakValueDictionary(), members=weakref.WeakSet(),
+            proxy=types.MappingProxyType({"steps": []}), view={"steps": []}.values(),
+            context=contextvars.ContextVar("step", default=-1), options=configparser.ConfigParser(),
+            events=sched.scheduler(), graph=graphlib.TopologicalSorter(), permits=threading.Semaphore(0),
+            tree=xml.etree.ElementTree.Element("steps"))
+
+    model, optimizer = begin()
+    all_made, alive, spooled = [make()], [], tempfile.SpooledTemporaryFile()
+    for step in range(STEPS):
+        train(model, optimizer)
+        alive.append(Cached())
+        if step == 4:
+            all_made.append(make())
+            decimal.getcontext().prec = 5
+        for each in all_made:
+            each.chain[step] = each.weak[step] = alive[-1]
+            each.counter.update([step % 3]), each.user.append(step), each.array.append(step)
+            each.members.add(alive[-1]), each.proxy["steps"].append(step), list(each.view)[0].append(step)
+            each.context.set(each.context.get() + step), each.options.add_section(str(step))
+            each.events.enterabs(step, 0, abs), each.graph.add(step, step + 1), each.permits.release()
+            xml.etree.ElementTree.SubElement(each.tree, "step"), spooled.write(b"x")
+    return decimal.Decimal(1) / 3, spooled.tell(), [
+        (list(each.chain), each.counter, each.user, each.array, list(each.weak), len(each.members),
+         each.proxy, each.view, each.context.get(), each.options.sections(), len(each.events.queue),
+         each.permits._value, list(each.graph.static_order()), len(each.tree)) for each in all_made]
+
+
+def iterator_tools():
+    """Code that nobody counts takes the items, or a step that a restart skips has made the iterator."""
+    def make():
+        return [itertools.count(0.5, 2), itertools.repeat(1, 11), itertools.repeat(2), itertools.cycle("abc"),
+                itertools.cycle(range(99)), itertools.islice(range(99), 2, 40, 3), itertools.islice("ab", 9),
+                itertools.chain("abcd", "efgh", range(99)), itertools.starmap(pow, zip(range(99), range(99))),
+                itertools.filterfalse(None, [0, 1, ""] * 99), itertools.compress(range(99), [0, 1] * 99)]
+
+    model, optimizer = begin()
+    uncounted, counted, seen = make(), [], []
+    for step in range(STEPS):
+        train(model, optimizer)
+        if step == 4:
+            uncounted, counted = uncounted + make(), make()
+        seen.append([list(itertools.islice(each, 1)) for each in uncounted])
+        seen.append([next(each, None) for each in counted])
+    return seen
 
 
 def late_module():
@@ -477,11 +657,13 @@ def uncopyable():
     server = subprocess.Popen(["sleep", "60"])
     board, unused = numpy.frombuffer(mmap.mmap(-1, 1 << 27)), mmap.mmap(-1, 8)
     draw, parser = (index for _ in range(2) for index in itertools.count()).__next__, None
+    stack = contextlib.ExitStack()
     for step in range(6):
         train(model, optimizer)
         board[0] += draw()
         if step == 3:
             parser = {"late": __import__("argparse").ArgumentParser()}
+            stack.enter_context(contextlib.contextmanager(lambda: (yield))())
     envs[0].kill(), server.kill()
     return len(unused), bool(parser)
 

@@ -1,7 +1,6 @@
 """Goes through the tables of harmless types and of settings, without running a script."""
 import argparse
 import contextlib
-import functools
 import importlib
 import json
 import random
@@ -14,7 +13,7 @@ import weakref
 import pytest
 import torch
 
-from onward._variables import harmless, settings
+from onward._variables import generator_calls, harmless, settings
 from onward._variables.baseline import Baseline
 from onward._variables.capture import Capture
 from onward._variables.restore import Restore
@@ -35,10 +34,9 @@ SAMPLES = {
     "It only shows": lambda: weakref.ref(torch.nn.Module),
     "It tells of an error": lambda: FileNotFoundError(2, "gone"),
     "It has no state": random.SystemRandom,
-    "It is a cache": lambda: functools.lru_cache(2)(abs),
     "It is painted": of("matplotlib.backends.backend_agg", lambda module: module.RendererAgg(2, 2, 72)),
     "It is set up once": of("tokenizers", lambda module: module.Tokenizer(module.models.BPE())),
-    "It describes how work": of("torch.distributed.tensor", lambda module: module.Shard(0)),
+    "It describes how work": of("torch.distributed._tensor", lambda module: module.Shard(0)),
     "It stands for an exchange": torch.futures.Future,
     "It belongs to the connection": torch.distributed.HashStore,
     "It is compiled code": torch.fx.Graph,
@@ -49,7 +47,7 @@ SAMPLES = {
     "It measures": of("psutil", lambda module: module.Process()),
     "It profiles": lambda: torch.profiler.record_function("step"),
     "It is a connection": socket.socket,
-    "It belongs to a call": contextlib.ExitStack,
+    "It belongs to a call": lambda: contextlib.contextmanager(lambda: (yield))(),
     "It has done its work": argparse.ArgumentParser,
 }
 
@@ -91,9 +89,26 @@ def test_hooks_of_a_later_profiler_are_copied():
     assert not named and made(torch.ones(1)) == result
 
 
+def test_clauses_of_expressions_are_found_in_the_bytecode():
+    """Each has whether it takes one item for each of its own, and whether its source has all of its state."""
+    rows = [[1], [2]]
+    for expression, is_steady, is_its_call in (
+            ((row for row in rows), True, True), ((row or 0 if row else 1 for row in rows), True, True),
+            (([each for each in row if each] for row in rows), True, True),
+            ((row for row in rows if row), False, True),
+            ((row for row in rows if row or not rows), False, True),
+            ((row for row in rows if [each for each in row]), False, True),
+            ((each for row in rows for each in row), False, False)):
+        next(expression)
+        assert (generator_calls.steady_source(expression) is not None) == is_steady, expression.gi_code
+        assert bool(generator_calls.present_call(expression)) == is_its_call, expression.gi_code
+
+
 def test_each_setting_can_be_read_and_written():
     before = settings.read()
-    assert len(settings.ROWS.keys() - before.keys()) <= 12  # An older PyTorch lacks some.
+    lacking = [name for name in settings.ROWS if name not in before and not re.match("numba|matplot", name)]
+    newer = "fp32_precision|fp16_accumulation|cudnn attention|mkldnn.deterministic"
+    assert all(torch.__version__ < "2.9" and re.search(newer, name) for name in lacking), lacking
     for name in settings.ROWS.keys() & before.keys() - {"matmul precision", "cudnn.allow_tf32", "threads"}:
         settings.ROWS[name].put(before[name])
     assert settings.changes(before) == {} and sys.path == before["sys.path"]

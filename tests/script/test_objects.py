@@ -1,18 +1,22 @@
 """Objects that a training makes or changes on its way come back, or the copy names them."""
 import gc
 import json
+import os
 import re
 
 import pytest
+import torch
 
-from onward._script import entry
+from onward._script import entry, rewriting
+from onward._variables import ownership
 from test_shapes import begun, needs
 
 SHAPES = {"closures": "torch", "classes": "torch", "hooks": "torch", "late_training": "torch",
           "late_wrapper": "torch", "arrays": "torch", "tables": "pandas", "arrow_tables": "datasets",
           "concurrency": "torch", "loggers": "torch", "settings": "torch", "odd_objects": "torch",
           "late_models_in_epochs": "torch", "inner_iterators": "torch",
-          "expression_behind_a_method": "torch"}
+          "expression_behind_a_method": "torch", "caches": "torch", "exit_stacks": "torch",
+          "standard_containers": "torch", "iterator_tools": "torch"}
 
 
 def comes_back(task, shape):
@@ -54,9 +58,11 @@ def test_globals_of_an_installed_project(task, tmp_path, monkeypatch):
 
 @pytest.fixture
 def drawing_library(tmp_path, monkeypatch):
-    (tmp_path / "site-packages").mkdir()
-    (tmp_path / "site-packages" / "drawing_library.py").write_text("""
-import random, types, numpy, torch
+    """It lies where `pip install --target` would put it."""
+    (tmp_path / "target" / "drawing-1.dist-info").mkdir(parents=True)
+    (tmp_path / "target" / "drawing-1.dist-info" / "RECORD").write_text("drawing_library.py,sha256=x,1\n")
+    (tmp_path / "target" / "drawing_library.py").write_text("""
+import functools, random, types, numpy, torch
 _own, _shared = random.Random(1), types.SimpleNamespace(by_name={"noise": numpy.random.default_rng(2)})
 _mean, _cache, _calls, _totals = torch.zeros(()), {}, 0, {"seen": 0.0}
 def draw():
@@ -66,8 +72,46 @@ def count():
     global _calls
     _calls, _totals["seen"] = _calls + 1, _totals["seen"] + 4
     return _calls
+@functools.cache
+def look_up(index):
+    return [torch.full((4, 4), index)]
 """)
-    monkeypatch.syspath_prepend(tmp_path / "site-packages")
+    monkeypatch.syspath_prepend(tmp_path / "target")
+
+
+def test_batches_that_another_holder_keeps_stay_as_they_are(task, drawing_library):
+    comes_back(task, "retained_batches")
+
+
+def test_restored_batches_of_loading_processes_cost_no_descriptors(task):
+    made, _, _ = begun(task, "shapes_objects.kept_batches_of_processes")
+    late, _, *kept = made.start(10).result["value"]
+    assert (late, kept) == ("True", ["False"] * 9 + ["True"] * 4)
+
+
+def test_installed_packages_are_known_wherever_they_lie(tmp_path, monkeypatch):
+    files = {"here/a-1.dist-info/RECORD": "a/__init__.py,,\nspace/b/c.py,,\n../../bin/train.py,,\n",
+             "here/a/__init__.py": "", "here/space/b/c.py": "", "here/space/own.py": "", "here/train.py": "",
+             "here/old-1.egg-info/installed-files.txt": "../old.py\n", "here/old.py": "",
+             "here/own.egg-info/top_level.txt": "own\n", "here/own/__init__.py": "",
+             "env/site-packages/bare.py": "", "my-packages/train.py": ""}
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    (tmp_path / "link").symlink_to(os.path.dirname(torch.__path__[0]))
+    (tmp_path / "view").mkdir()
+    (tmp_path / "view" / "a").symlink_to(tmp_path / "here" / "a")
+    (tmp_path / "view" / "bare.py").symlink_to(tmp_path / "env" / "site-packages" / "bare.py")
+    monkeypatch.syspath_prepend(tmp_path / "here")
+    packages = {"here/a/__init__.py": "a", "here/space/b/c.py": "space", "here/old.py": "old",
+                "view/a/__init__.py": "a", "view/bare.py": "bare", "link/torch/optim/sgd.py": "torch",
+                **dict.fromkeys(("here/train.py", "here/space/own.py", "here/own/__init__.py",
+                                 "my-packages/train.py"))}
+    for name, package in packages.items():
+        path = str(tmp_path / name)
+        assert (ownership.installed_package(path), ownership.is_own_file(path)) == (package, not package)
+        assert rewriting.can_learn(path) == (package != "torch")
+    assert not ownership.is_own_file(json.__file__) and not rewriting.can_learn(json.__file__)
 
 
 def test_generators_and_tensors_of_a_library_come_back(task, drawing_library):
@@ -97,7 +141,7 @@ def test_edit_of_a_small_constant_counts(task):
 def test_copy_names_what_it_lacks(task):
     made, _, first = begun(task, "shapes_objects.uncopyable")
     by_variable = {re.match(r"\w+", each)[0]: each for each in first.warnings}
-    assert sorted(by_variable) == ["board", "draw", "envs", "parser", "server"], first.warnings
+    assert sorted(by_variable) == ["board", "draw", "envs", "parser", "server", "stack"], first.warnings
     with open(made.script) as file:
         line = next(number for number, text in enumerate(file, 1) if text.startswith("    envs = "))
     assert "running child process" in by_variable["envs"] and "onward.ignore" in by_variable["envs"]

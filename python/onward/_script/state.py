@@ -93,7 +93,9 @@ class State:
 
     def open(self, loop: Loop, copy: Copy) -> Restore:
         assert self.baseline
-        return Restore(self.baseline, copy.tree, copy.blobs.__getitem__, self._functions(loop))
+        restore = Restore(self.baseline, copy.tree, copy.blobs.__getitem__, self._functions(loop))
+        restore.replayed = functools.partial(self._iterators.list_replayed, loop.place.stack, True)
+        return restore
 
     def read_pulls(self, loop: Loop, copy: Copy) -> Any:
         """Returns the place of the loop's own iterator, as Iterators.describe_record() gave it."""

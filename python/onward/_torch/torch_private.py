@@ -4,10 +4,11 @@ _script/data/loaders.py also replaces private methods of the DataLoader's iterat
 """
 import contextlib
 import os
+import re
 import socket
 import sys
 import weakref
-from typing import Any, Callable, ContextManager, Dict, Iterator, List, Tuple
+from typing import Any, Callable, ContextManager, Dict, Iterator, List, Optional, Tuple
 
 import torch
 import torch.distributed as dist
@@ -165,6 +166,16 @@ def lacks_memory(tensor: Any) -> bool:
         return not tensor.untyped_storage().data_ptr()
     except RuntimeError:
         return True
+
+
+def find_sharer(storage: Any) -> Optional[int]:
+    """Returns the process that has moved a storage into shared memory, if the memory's name tells it."""
+    try:
+        name = os.readlink(f"/proc/self/fd/{storage._get_shared_fd()}")
+    except (OSError, RuntimeError):  # Without a descriptor, the sharing costs nothing that runs out.
+        return None
+    found = re.search(r"/torch_(\d+)_", name)
+    return int(found[1]) if found else None
 
 
 def make_without_memory(kind: Any, dtype: Any, device: Any, shape: Any, strides: Any) -> Any:

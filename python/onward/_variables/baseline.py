@@ -18,7 +18,7 @@ from typing import Any, Container, Deque, Dict, List, Optional, Set, Tuple
 import torch
 
 from . import arrays, compiled, libraries, memory, names, ownership, protocol, settings, sharing
-from .fields import ABSENT, is_flat, is_name, items_of, keys_of
+from .fields import ABSENT, is_flat, is_map, is_name, items_of, keys_of
 from .ownership import own_modules
 from .rules import SCALARS, Kind, goes_by_protocol, kind_of
 from .sight import Sight
@@ -271,8 +271,8 @@ class Baseline:
         named = self.sight.fields(value)
         entry.fields = self._note(entry, FIELD, list(named), named.values())
         if items is not None:
-            is_map = entry.kind is Kind.OBJECT and issubclass(type(value), dict)
-            entry.items = self._note(entry, ITEM, list(keys_of(value)) if is_map else None, items)
+            has_keys = entry.kind is Kind.OBJECT and is_map(value)
+            entry.items = self._note(entry, ITEM, list(keys_of(value)) if has_keys else None, items)
         elif issubclass(type(value), set):
             entry.mark = set(map(id, value)) if not is_flat(value) else set(value)
 

@@ -10,6 +10,7 @@ from typing import Any, Dict, Iterable, List, Optional
 import torch
 
 from .._torch import torch_private
+from .insides import CACHE, inside_row
 from .ownership import is_own_file, is_own_module
 from .rows import cached
 from .rules import CONTAINERS, SCALARS, Kind, kind_of, slot_descriptors
@@ -41,6 +42,16 @@ def base_of_map(kind: type) -> Any:
     return collections.OrderedDict if issubclass(kind, collections.OrderedDict) else dict
 
 
+@cached
+def _pairs_row(kind: type) -> Any:
+    row = inside_row(kind)
+    return row if row and row.pairs else None
+
+
+def is_map(value: Any) -> bool:
+    return bool(issubclass(type(value), dict) or _pairs_row(type(value)))
+
+
 def items_of(value: Any) -> Any:
     """Returns the values of a container in their order, or None for another object."""
     kind = type(value)
@@ -50,14 +61,20 @@ def items_of(value: Any) -> Any:
     for base in (list, tuple, collections.deque):
         if issubclass(kind, base):
             return value if kind is base else list(base.__iter__(value))
-    return None
+    row = _pairs_row(kind)
+    return row and row.pairs(value)[1]
 
 
 def keys_of(value: Any) -> Any:
-    return base_of_map(type(value)).keys(value)
+    kind = type(value)
+    return base_of_map(kind).keys(value) if issubclass(kind, dict) else _pairs_row(kind).pairs(value)[0]
 
 
 def fill(container: Any, values: List[Any], keys: Optional[List[Any]] = None) -> None:
+    pairs = [pair for pair in zip(keys or (), values) if pair[0] is not ABSENT and pair[1] is not ABSENT]
+    if row := _pairs_row(type(container)):
+        row.fill(container, [key for key, _ in pairs], [value for _, value in pairs])
+        return
     base: Any = next(
         each for each in (collections.OrderedDict, *CONTAINERS) if isinstance(container, each)
     )
@@ -66,13 +83,14 @@ def fill(container: Any, values: List[Any], keys: Optional[List[Any]] = None) ->
     base.clear(container)
     if keys is None:
         (base.update if base is set else base.extend)(container, values)
-    for key, value in zip(keys or (), values):
-        if key is not ABSENT and value is not ABSENT:
-            base.__setitem__(container, key, value)
+    for key, value in pairs:
+        base.__setitem__(container, key, value)
 
 
 def _public(names: Any) -> Dict[str, Any]:
-    return {name: each for name, each in names.items() if type(name) is str and not name.startswith("__")}
+    """A method such as __getitem__ may have a cache."""
+    return {name: each for name, each in names.items()
+            if type(name) is str and (not name.startswith("__") or type(each) is CACHE)}
 
 
 def is_own_class(value: Any) -> bool:
@@ -87,8 +105,13 @@ def _cells(function: FunctionType) -> Dict[str, Any]:
 
 
 def _read_function(function: FunctionType) -> Dict[str, Any]:
-    """A library's decorators close over its registries, which are no state of the program."""
-    if not is_own_file(function.__code__.co_filename):
+    """A library's decorators close over its registries, which are no state of the program.
+
+    functools.singledispatch has a registry for each function.
+    """
+    wrapped: Any = vars(function).get("__wrapped__")
+    is_dispatcher = function.__globals__ is vars(functools) and type(wrapped) is FunctionType
+    if not is_own_file((wrapped if is_dispatcher else function).__code__.co_filename):
         if "__wrapped__" in vars(function):
             return {"__wrapped__": vars(function)["__wrapped__"]}
         if "<locals>" not in function.__qualname__:
@@ -120,18 +143,20 @@ def own_dictionary(value: Any) -> Any:
 
 def data_of_class(kind: Any) -> Dict[str, Any]:
     return {name: each for name, each in read(kind).items()
-            if not hasattr(type(each), "__get__") and name != "_abc_impl"}
+            if (type(each) is CACHE or not hasattr(type(each), "__get__")) and name != "_abc_impl"}
 
 
 @cached
 def _is_built_in(kind: type) -> bool:
-    return issubclass(kind, (type, ModuleType, *_BOUND)) or any(kind is each for each in (
-        FunctionType, MethodType, staticmethod, classmethod, functools.partial, memoryview,
-        torch_private.SCRIPT_MODULE))
+    return issubclass(kind, (type, ModuleType, *_BOUND)) or bool(inside_row(kind)) or any(
+        kind is each for each in (FunctionType, MethodType, staticmethod, classmethod, functools.partial,
+                                  memoryview, torch_private.SCRIPT_MODULE))
 
 
 def _read_built_in(value: Any) -> Dict[str, Any]:
     kind = type(value)
+    if row := inside_row(kind):
+        return row.read(value)
     if kind is FunctionType:
         return _read_function(value)
     if kind is MethodType:
@@ -178,7 +203,10 @@ def write(value: Any, name: str, new: Any) -> None:
     if kind in (MethodType, staticmethod, classmethod, functools.partial, memoryview) \
             or issubclass(kind, _BOUND):
         return
-    if kind is FunctionType and name.startswith(CELL):
+    if row := inside_row(kind):
+        if new is not ABSENT:
+            row.write(value, name, new)
+    elif kind is FunctionType and name.startswith(CELL):
         if new is not ABSENT and name in _cells(value):
             _cells(value)[name].cell_contents = new
     elif name == "__defaults__" or issubclass(kind, torch.Tensor) and name in ("requires_grad", "grad"):

@@ -33,9 +33,10 @@ ROWS = (
          "numpy._ArrayFunctionDispatcher builtins.cython_function_or_method builtins.instancemethod "
          "collections._tuplegetter _collections._tuplegetter",
          type, types.ModuleType, types.CodeType, types.MemberDescriptorType, types.GetSetDescriptorType,
-         types.MethodDescriptorType, types.WrapperDescriptorType, types.ClassMethodDescriptorType, property),
+         types.MethodDescriptorType, types.WrapperDescriptorType, types.ClassMethodDescriptorType),
     _row("It describes a type.", Young.COPIED,
          "typing._Final typing.TypeVar typing.ParamSpec typing.TypeAliasType typing.NewType types.UnionType "
+         "typing.Union annotationlib.ForwardRef "
          "dataclasses.Field __future__._Feature inspect.Signature inspect.Parameter", types.GenericAlias),
     _row("It cannot change.", Young.COPIED,
          "re.Pattern re.Match _regex.Pattern _struct.Struct _csv.Dialect datetime.tzinfo uuid.UUID "
@@ -48,13 +49,9 @@ ROWS = (
     _row("It reads any part of a file, and gives the same bytes each time.", Young.KEPT,
          "builtins.safe_open safetensors.safe_open pyarrow.ParquetReader pyarrow._RecordBatchFileReader"),
     _row("It only shows or points to another object, which is copied where a variable holds it.",
-         Young.COPIED,
-         "_csv.writer _csv.Writer", weakref.ref, *weakref.ProxyTypes, types.MappingProxyType,
-         type({}.keys()), type({}.values()), type({}.items())),
+         Young.COPIED, "_csv.writer _csv.Writer", weakref.ref, *weakref.ProxyTypes),
     _row("It tells of an error that is over.", Young.COPIED, "", BaseException),
     _row("It has no state, since its numbers come from the system.", Young.COPIED, "random.SystemRandom"),
-    _row("It is a cache, and gives the same results when it is empty.", Young.KEPT_OR_COPIED,
-         "functools._lru_cache_wrapper"),
     _row("It is painted anew from its figure.", Young.COPIED, "matplotlib.RendererAgg"),
     _row("It is set up once, and then only notes the options of its last call.", Young.KEPT_OR_COPIED,
          "transformers.PreTrainedTokenizerBase tokenizers.Tokenizer sentencepiece.SentencePieceProcessor "
@@ -97,9 +94,8 @@ ROWS = (
          "huggingface_hub.HfApi ctypes.CDLL _ctypes.CFuncPtr"),
     _row("It belongs to a call that is running, and a new start comes to the same call.",
          Young.KEPT_OR_COPIED,
-         "contextlib._GeneratorContextManagerBase contextlib._BaseExitStack warnings.catch_warnings "
-         "_contextvars.ContextVar _contextvars.Token _contextvars.Context weakref.finalize "
-         "multiprocessing.Finalize", types.FrameType, types.TracebackType),
+         "contextlib._GeneratorContextManagerBase warnings.catch_warnings _contextvars.Token "
+         "weakref.finalize multiprocessing.Finalize", types.FrameType, types.TracebackType),
     _row("It has done its work before the first step.", Young.KEPT,
          "argparse._ActionsContainer argparse.Action _frozen_importlib.ModuleSpec _abc._abc_data "
          "logging.Manager click.Context"),

@@ -15,7 +15,7 @@ from typing import Any, Callable, Container, Dict, Iterator, List, NamedTuple, S
 
 import torch
 
-from . import fields, memory, origins, ownership
+from . import fields, insides, memory, origins, ownership
 from .fields import ABSENT, is_a, is_name
 from .rows import cached, find_row
 from .rules import GENERATORS, SCALARS, Kind, calls_row, kind_of
@@ -101,6 +101,7 @@ class Libraries:
 
     def __init__(self, is_known: Callable[[Any], Any], ignored: Container[int]) -> None:
         self.found: Dict[str, Any] = {}  # the objects to copy, by their names
+        self.containers: List[Any] = []  # Any of these may be a cache that hands its items to the script.
         self._is_known, self._ignored = is_known, ignored
         self._spots: List[_Spot] = []
         self._searched: Set[str] = set()
@@ -118,7 +119,7 @@ class Libraries:
             module, package = sys.modules.get(name), name.partition(".")[0]
             names = fields.own_dictionary(module) if isinstance(module, ModuleType) else {}
             self._is_near = package in near
-            if "-packages/" in str(names.get("__file__")) and package not in _KNOWN \
+            if ownership.installed_package(str(names.get("__file__"))) and package not in _KNOWN \
                     and (self._is_near or not self._is_late) and not ownership.is_own_module(module) \
                     and not any(id(each) in self._ignored for each in (module, sys.modules.get(package))):
                 with contextlib.suppress(Exception):  # No odd object may end the search of other modules.
@@ -148,6 +149,8 @@ class Libraries:
             self.found[f"{name}.{key}"] = value
             self._watch(name, table, key)
             return
+        if type(value) in (*_TABLES, collections.deque, insides.CACHE) and self._is_near:
+            self.containers.append(value)
         if self._is_near and (mark := _look_into(value)) is not None:
             self._watch(name, table, key, mark)
         if depth < _DEEPEST and (inner := _contents(value)):

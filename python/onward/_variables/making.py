@@ -1,7 +1,8 @@
 """Turns the nodes of a copy into values. nodes.py is the other way.
 
 A young object is loaded into the one that this process has at the same spot, so that handles of C++ stay
-attached. Otherwise it is made without calling its class, or by its protocol for pickling.
+attached, unless another holder retains that one. Otherwise it is made without calling its class, or by its
+protocol for pickling.
 """
 import builtins
 import collections
@@ -14,7 +15,7 @@ from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 import torch
 
 from .._torch import torch_private
-from . import arrays, fields, functions, memory, names, protocol, rules, sharing
+from . import arrays, choices, fields, functions, memory, names, protocol, retained, rules, sharing
 from .baseline import KEYED, PLACE, Baseline, Contents, Entry
 from .fields import ABSENT, is_a, is_name, items_of, keys_of
 from .names import name_class
@@ -42,6 +43,7 @@ class Maker:
                  frames: Optional[Dict[str, Any]] = None) -> None:
         self.frames = frames or {}  # of the running functions, by the names of their scopes
         self.iterators: Dict[int, Any] = {}  # The caller finds these, and brings them to their places.
+        self.replayed: Callable[[], List[Any]] = list  # the iterators that the caller has advanced
         self.unmade: Set[str] = set()  # the classes of objects that this process lacks, and cannot make
         self._baseline, self._tree, self._blob = baseline, tree, blob
         self._is_complete = baseline.sight.is_complete
@@ -73,9 +75,18 @@ class Maker:
             self.unmade.add(name.replace(":", "."))
         return live
 
+    @functools.cached_property
+    def _retained(self) -> Dict[int, Any]:
+        if not self._is_complete:
+            return {}
+        caches = self._baseline.libraries.containers if self._baseline.libraries else []
+        return retained.find([*self.replayed(), *choices.ignored.values(), *caches], self.frames.values(),
+                             self._baseline)
+
     def _claim(self, live: Any, kind: Any) -> bool:
         """Whether an object of this process can stand for a young object of the capture."""
-        if type(live) is not kind or id(live) in self._claimed or self._baseline.find(live):
+        if type(live) is not kind or id(live) in self._claimed or self._baseline.find(live) \
+                or id(live) in self._retained:
             return False
         self._claimed.add(id(live))
         return True
@@ -140,7 +151,7 @@ class Maker:
         elif node[0] != "map":
             fields.fill(container, self._item_values(donor, node))
         else:
-            self._load_map(container, donor if is_a(donor, dict) else {}, node[1], before)
+            self._load_map(container, donor if fields.is_map(donor) else {}, node[1], before)
 
     def _load_map(self, container: Any, donor: Any, pairs: List[Any], before: Optional[Contents]) -> None:
         present, present_keys = dict(zip(keys_of(donor), items_of(donor))), list(keys_of(donor))
@@ -176,6 +187,7 @@ class Maker:
             own = live.untyped_storage() if is_a(live, torch.Tensor) and memory.has_storage(live) else None
             if own is None or own.nbytes() != data.numel() or str(own.device) != device \
                     or own._cdata in self._baseline.checksums or own._cdata in self._claimed \
+                    or own._cdata in self._retained \
                     or not (own.is_shared() if tag == "shared" else memory.owns_its_bytes(own)):
                 new = torch.empty(data.numel(), dtype=torch.uint8, device=device)
                 own = (new.share_memory_() if tag == "shared" else new).untyped_storage()

@@ -14,7 +14,7 @@ from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, 
 import torch
 
 from .._torch import torch_private
-from . import arrays, fields, functions, memory, names, origins, protocol, rules, sharing
+from . import arrays, fields, functions, insides, memory, names, origins, protocol, rules, sharing
 from .baseline import FIELD, ITEM, KEYED, LONG, PLACE, Baseline, Contents, Entry, is_heavy
 from .concurrency import QUEUES, complaint_row
 from .fields import ABSENT, is_a, is_flat, is_name, items_of, keys_of
@@ -30,10 +30,10 @@ _LATE = "has a {kind} that was made after the first step, and onward cannot make
 _INNER = "inner"  # a step into an object that the baseline has no path for
 _LIGHT_BYTES, _DATA_BYTES, _BLOB_BYTES, _DEEPEST = 8 << 20, 1 << 29, 1024, 1000
 _BY_PARTS = (MethodType, types.BuiltinFunctionType, types.MethodWrapperType, functools.partial,
-             staticmethod, classmethod, memoryview)
+             staticmethod, classmethod, memoryview, property, *insides.VIEWS)
 _STREAMS = ("stdout", "stderr", "stdin", "__stdout__", "__stderr__")
 _OF_EACH_CLASS = ("__dict__", "__weakref__", "__module__", "__slots__", "_abc_impl", "__abstractmethods__",
-                  "__slotnames__", "__annotations__")
+                  "__slotnames__", "__annotations__", "__annotate_func__", "__annotations_cache__")
 
 
 class Omission(NamedTuple):
@@ -221,13 +221,14 @@ class Nodes:
         items = items_of(value)
         if items is None and not is_a(value, (set, frozenset)):
             return None
-        is_map = is_a(value, dict)
+        is_map = fields.is_map(value)
         if before and not is_map and self._sight.has_constant_items and len(before.held) > LONG:
             return self._slots(items, before)
         if items is not None and not is_map and is_flat(items):
             return ["flat", list(items), getattr(value, "maxlen", None) if type(value) is not list else None]
         is_of_model = self.has_models and self._anchor and self._anchor.is_heavy  # Its parts have to agree.
-        if self._is_light and len(value) > LONG and not (self.has_data or is_of_model):
+        is_long = len(value if items is None else items) > LONG
+        if self._is_light and is_long and not (self.has_data or is_of_model):
             self._gaps += 1
             return KEEP
         if items is None:
@@ -314,7 +315,9 @@ class Nodes:
                 return found
         if how is Kind.CALLS:
             return self._young_calls(value)
-        name = self._own_name(value) if callable(value) or issubclass(kind, ModuleType) else None
+        is_own_cache = kind is insides.CACHE and how is Kind.OBJECT  # An import would give an empty one.
+        is_code = callable(value) and not is_own_cache or issubclass(kind, ModuleType)
+        name = self._own_name(value) if is_code else None
         if name:
             return ["global", name]
         if how is Kind.ALONE:
@@ -400,7 +403,7 @@ class Nodes:
             return self._new(value, self._describe_object)
         # An object without contents may be a library's sentinel, which counts by its identity.
         is_bare = not issubclass(kind, rules.CONTAINERS) and not fields.read(value) \
-            and not fields.is_own_class(kind)
+            and not (fields.is_own_class(kind) or fields.is_map(value))
         name = names.global_name(value) if is_bare else None
         if name:
             return ["global", name]
@@ -518,7 +521,7 @@ class Nodes:
                 return ["of array", self._inner(array), span[0] - arrays.address(array), size]
         if tensor.numel() and not size or not self._fits(size, storage.device):
             return None
-        tag = "shared" if self._is_complete and sharing.is_shared(tensor) else "new"
+        tag = "shared" if self._is_complete and sharing.is_shared_from_here(tensor) else "new"
         return self.storages.setdefault(
             storage._cdata, [tag, str(storage.device), self._blob(memory.storage_bytes(storage))])
 

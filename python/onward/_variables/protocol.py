@@ -26,8 +26,8 @@ from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Op
 import torch
 
 from .._torch import torch_private
-from . import fields, generator_calls, names
-from .ownership import is_own_file
+from . import fields, generator_calls, iterator_tools, names
+from .ownership import installed_package, is_own_file
 from .rows import cached, find_row
 from .rules import SCALARS, Kind, goes_by_protocol, inherits, kind_of
 
@@ -57,6 +57,7 @@ def make_ended_generator() -> Any:
 
 
 def make_cache(function: Any, options: Dict[str, Any]) -> Any:
+    """Only older copies name this."""
     return functools.lru_cache(**options)(function)
 
 
@@ -138,6 +139,24 @@ def _split_summary_writer(writer: Any) -> Any:
     return type(writer), (getattr(writer, "log_dir", None) or writer.logdir,)
 
 
+def _split_if_over(is_over: bool) -> Any:
+    if not is_over:
+        raise TypeError("the script has yet to end it")
+    return make_nothing, ()
+
+
+def _split_block(block: Any) -> Any:
+    return _split_if_over(not getattr(block.gen, "gi_frame", None))
+
+
+def _split_finalizer(finalizer: Any) -> Any:
+    """A library's function may free a resource of this process by its number."""
+    target, function, arguments, options = finalizer.peek() or (None, None, (), {})
+    if not is_own_file(getattr(getattr(function, "__code__", None), "co_filename", "<")):
+        return make_nothing, ()
+    return functools.partial(weakref.finalize, target, function, *arguments, **options), ()
+
+
 def _split_stream(stream: Any) -> Any:
     return make_stream, (type(stream), {name: getattr(stream, name)
                                         for name in ("stream_id", "device_index", "device_type")})
@@ -151,7 +170,7 @@ _SPLITTERS: Dict[Any, Callable[[Any], Any]] = {
     types.MethodType: _split_method, GeneratorType: _split_generator,
     **dict.fromkeys((staticmethod, classmethod), lambda each: (type(each), (each.__func__,))),
     property: lambda each: (type(each), (each.fget, each.fset, each.fdel, each.__doc__)),
-    "functools._lru_cache_wrapper": lambda cache: (make_cache, (cache.__wrapped__, cache.cache_parameters())),
+    **iterator_tools.SPLITTERS,
     **dict.fromkeys(("_csv.writer", "_csv.Writer"), _split_writer),
     BaseException: lambda error: (make_error, (type(error), error.args), dict(vars(error)) or None),
     re.Match: lambda match: (make_match, (match.re, match.string, *match.span(), match.endpos)),
@@ -162,11 +181,13 @@ _SPLITTERS: Dict[Any, Callable[[Any], Any]] = {
     **dict.fromkeys(torch_private.STREAMS, _split_stream),
     "torch.ProcessGroup": torch_private.split_group,
     **dict.fromkeys(("torch.Work", "torch.Future"), lambda _: (make_ended_work, ())),
-    **dict.fromkeys((FrameType, types.TracebackType, "contextlib._GeneratorContextManagerBase",
-                     "weakref.finalize", "multiprocessing.Finalize", "_contextvars.Token"),
+    **dict.fromkeys((FrameType, types.TracebackType, "multiprocessing.Finalize"),
                     lambda _: (make_nothing, ())),
-    **dict.fromkeys(("contextlib._BaseExitStack", "psutil.Process", "rich.Console", "rich.Progress",
-                     "rich.Live"), lambda each: (type(each), ())),
+    "contextlib._GeneratorContextManagerBase": _split_block,
+    "_contextvars.Token": lambda token: _split_if_over(repr(token).startswith("<Token used")),
+    weakref.finalize: _split_finalizer,
+    **dict.fromkeys(("psutil.Process", "rich.Console", "rich.Progress", "rich.Live"),
+                    lambda each: (type(each), ())),
     **dict.fromkeys(("torch.SummaryWriter", "tensorboardX.SummaryWriter"), _split_summary_writer),
     **dict.fromkeys(("torch.OpOverload", "torch.OpOverloadPacket"),
                     lambda each: (names.look_up, (f"torch:ops.{each}",))),
@@ -304,7 +325,7 @@ def is_blind(value: Any, mark: Any) -> bool:
     if home == "builtins":  # Classes of Rust say so, too. Unlike Python's own, they lie on the heap.
         return bool(type(value).__flags__ & _HEAP_TYPE)
     path = getattr(sys.modules.get(home), "__file__", None) or "<"
-    return home not in ("torch", "numpy") and ("-packages/" in path or is_own_file(path))
+    return home not in ("torch", "numpy") and bool(installed_package(path) or is_own_file(path))
 
 
 def had_begun(mark: Any) -> bool:

@@ -82,6 +82,7 @@ class Restore(Maker):
         """
         self._made.clear()
         self._claimed.clear()
+        vars(self).pop("_retained", None)  # The iterators may have gone on.
         self.unmade.clear()  # The first call may have lacked an iterator that is there now.
         tree, baseline = self._tree, self._baseline
         goes_back |= self._is_complete and tree.get("lacks_young_model", False)  # A full copy has come first.
@@ -156,7 +157,7 @@ class Restore(Maker):
         elif entry.kind is Kind.OBJECT and before and not before.has_values(items_of(value)):
             held = [resolve(each, ABSENT) for each in before.held]  # The repeated steps have changed it.
             if not any(each is ABSENT for each in held):
-                fields.fill(value, held, before.keys if is_a(value, dict) else None)
+                fields.fill(value, held, before.keys if fields.is_map(value) else None)
         elif is_a(value, set) and not has_members(entry, value) and all(map(is_name, entry.mark)):
             fields.fill(value, list(entry.mark))
         if type(value) not in rules.CONTAINERS:

@@ -36,6 +36,17 @@ class Shell(NamedTuple):
     is_named: bool = False
 
 
+class Inside(NamedTuple):
+    """`read` gives an object's fields, and `write` takes a name and a value.
+
+    For an object that also has items, `pairs` gives the keys and the values, and `fill` takes both.
+    """
+    read: Callable[[Any], Dict[str, Any]]
+    write: Callable[[Any, str, Any], Any] = lambda *_: None
+    pairs: Any = None
+    fill: Any = None
+
+
 def cached(function: Callable[[type], Result]) -> Callable[[type], Result]:
     """Goes by identity, since a metaclass may compare its classes in any way, or refuse to hash them."""
     known: Dict[int, Any] = {}

@@ -22,6 +22,7 @@ import torch
 from .._torch import torch_private
 from . import arrays, concurrency, open_files
 from .harmless import harmless_row
+from .insides import CACHE, inside_row
 from .rows import Calls, Value, cached, find_row
 
 SCALARS = frozenset((type(None), bool, int, float, str))  # JSON has these
@@ -141,7 +142,7 @@ _WALKED = (*CONTAINERS, collections.OrderedDict, collections.defaultdict, types.
 _BY_PROTOCOL = dict.fromkeys(("pandas.NDFrame", "pandas.ExtensionArray", "polars.DataFrame", "polars.Series",
                               "PIL.Image"), True)
 MADE_BY_SCRIPTS = (enum.Enum, str, int, float)  # A script may define subclasses of these values.
-NAMED = (type, types.FunctionType, types.BuiltinFunctionType, type(functools.lru_cache(len)))
+NAMED = (type, types.FunctionType, types.BuiltinFunctionType, CACHE)
 PLAIN_METACLASSES = (type.__new__, abc.ABCMeta.__new__)
 # Their protocol tells their place, also if code that nobody counts has taken items.
 SEQUENCE_ITERATORS = tuple(type(iter(each)) for each in ([], (), range(1), reversed([])))
@@ -197,7 +198,7 @@ def kind_of(kind: type) -> Kind:
         return Kind.VALUE
     if issubclass(kind, torch.Tensor):
         return Kind.TENSOR
-    if issubclass(kind, torch.nn.Module):
+    if issubclass(kind, torch.nn.Module) or inside_row(kind):
         return Kind.OBJECT
     if find_row(open_files.ROWS, kind):
         return Kind.CALLS

@@ -1,6 +1,7 @@
 """The state of a process that no variable holds: its settings, its loggers and PyTorch's global hooks."""
 import contextlib
 import ctypes
+import decimal
 import functools
 import gc
 import importlib
@@ -70,6 +71,11 @@ def _of_numba(name: str) -> Setting:
                    lambda data: setattr(show(importlib.import_module("numba._helperlib")), "raw", data))
 
 
+def _of_decimal(name: str) -> Setting:
+    return Setting(lambda: getattr(decimal.getcontext(), name),
+                   lambda value: setattr(decimal.getcontext(), name, value))
+
+
 def _get_style() -> Dict[str, Any]:
     return {name: each for name, each in dict.items(sys.modules["matplotlib"].rcParams) if name != "backend"}
 
@@ -84,6 +90,7 @@ ROWS: Dict[str, Setting] = {
     "gc": Setting(gc.isenabled, lambda is_on: gc.enable() if is_on else gc.disable()),
     "gc thresholds": Setting(gc.get_threshold, lambda counts: gc.set_threshold(*counts)),
     "logging.disable": Setting(lambda: logging.root.manager.disable, logging.disable),
+    **{f"decimal {name}": _of_decimal(name) for name in ("prec", "rounding")},
     "numpy errors": Setting(lambda: _numpy().geterr(), lambda ways: _numpy().seterr(**ways)),
     "numpy printing": Setting(
         lambda: {name: each for name, each in _numpy().get_printoptions().items() if name != "override_repr"},

@@ -1,8 +1,10 @@
 """The objects whose state several processes see at once, as a rank and its loading processes do."""
+import os
 from typing import Any, Optional
 
 import torch
 
+from .._torch import torch_private
 from . import arrays, memory
 from .rows import cached, find_row
 
@@ -39,6 +41,11 @@ def is_shared(value: Any) -> bool:
         return bool(row and row(value))
     except RuntimeError:  # The tensor shows no storage.
         return False
+
+
+def is_shared_from_here(tensor: Any) -> bool:
+    """A batch that a loading process has sent is shared only for its transfer, and costs a descriptor."""
+    return is_shared(tensor) and torch_private.find_sharer(tensor.untyped_storage()) in (None, os.getpid())
 
 
 def small_bytes(value: Any) -> Optional[memoryview]:

@@ -1,4 +1,5 @@
 """The objects that are copied by their fields, but have a part that each process makes for itself."""
+import contextvars
 import logging
 import threading
 from typing import Any, Dict, Optional
@@ -6,6 +7,7 @@ from typing import Any, Dict, Optional
 import torch
 
 from .._torch import torch_private
+from . import insides
 from .fields import ABSENT
 from .rows import Shell, cached, find_row
 
@@ -50,6 +52,10 @@ _ROWS: Dict[Any, Shell] = {
     "multiprocessing.SharedMemory": Shell(("_name", "_fd", "_buf"), make=lambda *_: ABSENT),
     **{f"{package}.RegisterRecordFunction": Shell(("_records",), finish=_finish_recorder)
        for package in ("lightning", "pytorch_lightning")},
+    insides.CACHE: Shell(seed=lambda cache: cache.cache_parameters(),
+                         make=lambda _, options: insides.make_cache(options)),
+    contextvars.ContextVar: Shell(seed=insides.describe_variable,
+                                  make=lambda kind, seed: kind(seed[0], **seed[1])),
     threading.Thread: Shell(_OF_THREADS, _seed_thread, _make_thread),
     torch.optim.Optimizer: Shell(make=lambda kind, _: torch_private.make_bare_optimizer(kind)),
     torch.nn.parallel.DistributedDataParallel: Shell(

@@ -1,5 +1,6 @@
 """How far a walk over a program's variables looks."""
 import contextlib
+import sys
 from types import FunctionType, MethodType, ModuleType
 from typing import Any, Container, Dict, Iterator, Optional, Set, Tuple
 
@@ -7,7 +8,7 @@ import torch
 
 from .._ranks.world import FRAMEWORKS
 from .._torch import torch_private
-from . import arrays, choices, fields, settings
+from . import arrays, choices, fields, insides, names, settings
 from .fields import is_flat, items_of
 from .ownership import is_own_file, is_own_module
 from .rows import cached
@@ -27,6 +28,11 @@ def _shows_dictionary(kind: type) -> bool:
     return fields.has_only_dictionary(kind) and not shell_row(kind) and kind_of(kind) is not Kind.ARRAY
 
 
+def _is_of_library(cache: Any) -> bool:
+    """Such a cache is one of the library's globals, which a new process builds by itself."""
+    return bool(names.own_name(cache)) and not is_own_module(sys.modules.get(cache.__module__))
+
+
 class Sight:
     """Sees all that the script has not given to onward.ignore()."""
     # True: the items of a long container are constants, so a baseline notes only which item is where.
@@ -41,6 +47,8 @@ class Sight:
     def kind(self, value: Any, is_new: bool = False) -> Kind:
         """`is_new`: the object is younger than the baseline, so another process may lack it."""
         if value is not None and id(value) in self.ignored:
+            return Kind.ALONE
+        if type(value) is insides.CACHE and _is_of_library(value):
             return Kind.ALONE
         kind = self.kind_of(type(value))
         is_own = kind is Kind.ALONE and not is_new and (
