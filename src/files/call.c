@@ -122,6 +122,10 @@ static bool begin_repeated(struct call *call)
         return scratch_change(path, call->length > 0 ? 0 : O_TRUNC, call->place) ||
                finish(call, false);
     case INTENT_MAKE:
+        if (call->flags & MAKES_NODE) {
+            call->path = path;
+            return scratch_create_node(path, call->place) || finish(call, false);
+        }
         call->is_created = true;
         return scratch_create(path, call->flags & MAKES_DIRECTORY, call->place) ||
                finish(call, false);
@@ -133,7 +137,7 @@ static bool begin_repeated(struct call *call)
                                                          : call->flags & AT_REMOVEDIR));
     default:
         return scratch_locate(path, call->place) || call->intent == INTENT_LOOK ||
-               finish(call, true);
+               lstat(call->place, &status) != 0 || is_node(status.st_mode) || finish(call, true);
     }
 }
 
@@ -198,11 +202,34 @@ static bool is_in_followed_tree(const char *path)
     return has_more && files_follow(above) && strcmp(above, path) != 0;
 }
 
+/* The kernel cannot find a fault in a path that leads through the scratch tree. */
+static bool is_wrong_path(void)
+{
+    return files_are_repeated() && (errno == ELOOP || errno == ENOENT || errno == ENOTDIR);
+}
+
+/* A slash at the end asks for a directory. The canonical path has lost it. */
+static bool fits_slash(const struct call *call, const char *given)
+{
+    bool makes = call->intent == INTENT_MAKE;
+    bool creates = call->intent == INTENT_OPEN && (call->flags & O_CREAT);
+    if (given[strlen(given) - 1] != '/' || scratch_is_directory(call->canonical) ||
+        (makes && (errno == ENOTDIR || (call->flags & MAKES_DIRECTORY))))
+        return true;
+    errno = creates ? EISDIR : errno;
+    return false;
+}
+
 static bool begin_locked(struct call *call, int directory, bool follows, bool opens)
 {
     const char *given = call->path;
-    if (!files_may_follow(given) || !scratch_canonical(directory, given, follows, call->canonical))
+    if (!files_may_follow(given))
         return true;
+    follows |= call->intent <= INTENT_ALTER && given[strlen(given) - 1] == '/';
+    if (!scratch_canonical(directory, given, follows, call->canonical))
+        return !is_wrong_path() || finish(call, false);
+    if (is_redirected(given) && !fits_slash(call, given))
+        return finish(call, false);
     if (is_redirected(given))
         call->path = call->canonical;
     if (makes_temporary(call) || (call->intent == INTENT_OPEN && opens_database(call->flags)))
@@ -299,7 +326,10 @@ void call_end(struct call *call, long result)
     if (result >= 0 && call->is_created && files_are_repeated())
         alias_created(call->canonical,
                       call->intent == INTENT_MAKE && (call->flags & MAKES_DIRECTORY));
-    if (result >= 0 && call->intent == INTENT_OPEN)
+    if (result >= 0 && call->intent == INTENT_MAKE && (call->flags & MAKES_NODE) &&
+        files_are_repeated())
+        (void)path_copy(call->canonical, call->place); /* Otherwise the node may not show. */
+    if (result >= 0 && call->intent == INTENT_OPEN && !(call->flags & OPENS_LATER))
         end_open(call, (int)result);
     if (result >= 0 && call->intent == INTENT_REMOVE)
         follow_removed(call->canonical);
@@ -371,7 +401,10 @@ int call_rename(int from_directory, const char *from, int to_directory, const ch
     call_lock();
     if (!scratch_canonical(from_directory, from, false, source) ||
         !scratch_canonical(to_directory, to, false, target))
-        result = next(from_directory, from, to_directory, to, flags);
+        result = is_wrong_path() ? -1 : next(from_directory, from, to_directory, to, flags);
+    else if ((from[strlen(from) - 1] == '/' || to[strlen(to) - 1] == '/') &&
+             !scratch_is_directory(source))
+        result = -1;
     else if (!sandbox_map(source, true, true) || !sandbox_map(target, true, false))
         result = -1;
     else if (!files_follow(source) && !files_follow(target)) {

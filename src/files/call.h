@@ -44,14 +44,16 @@ enum intent {
     INTENT_ALTER,    /* sets its mode, owner, times or attributes */
     INTENT_OPEN,     /* with the flags of open */
     INTENT_TRUNCATE, /* to call->length */
-    INTENT_MAKE,     /* a link; a directory with MAKES_DIRECTORY and its mode */
+    INTENT_MAKE,     /* a link; a directory with MAKES_DIRECTORY and its mode; see MAKES_NODE */
     INTENT_REMOVE    /* a file; a directory with AT_REMOVEDIR, and either with REMOVES_ANY */
 };
 
 enum {
     BY_STREAM = -1, /* as the length of a write: stdio may write anything from here on */
     MAKES_DIRECTORY = 1 << 28,
+    MAKES_NODE = 1 << 27, /* a named pipe or a socket; see scratch_create_node */
     REMOVES_ANY = 1 << 28,
+    OPENS_LATER = 1 << 27, /* A spawned program is going to open the file. */
     OPENS_STREAM = 1 << 28 /* stdio writes without a call of a wrapper */
 };
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 enum { COPY_BYTES = 1 << 20, TREE_DESCRIPTORS = 16, MOST_DEPTH = 64, MOST_HELD = 32 };
@@ -90,6 +91,11 @@ bool path_of_descriptor(int fd, char *path)
     return path_read_link(link, path) && *path == '/';
 }
 
+bool is_node(mode_t mode)
+{
+    return S_ISFIFO(mode) || S_ISSOCK(mode);
+}
+
 bool path_exists(const char *path)
 {
     struct stat status;
@@ -166,6 +172,8 @@ bool path_copy(const char *from, const char *to)
         return false;
     if (S_ISLNK(status.st_mode))
         return path_read_link(from, other) && symlink(other, to) == 0;
+    if (is_node(status.st_mode))
+        return syscall(SYS_mknodat, AT_FDCWD, to, status.st_mode, 0) == 0;
     if (!path_format(other, "%.*s.onward-part.%ld", (int)(path_name(to) - to), to, (long)getpid()))
         return false;
     if (copy_regular(from, &status, other) && rename(other, to) == 0)

@@ -29,13 +29,16 @@ bool path_resolve(const char *given, char *path);
 bool path_read_link(const char *link, char *target);
 bool path_of_descriptor(int fd, char *path);
 
+/* A *node* is a named pipe or a socket: a name at which processes meet, without bytes. */
+bool is_node(mode_t mode);
 bool path_exists(const char *path);
 bool path_make_parents(const char *path);
 void path_remove_tree(const char *path);
 
 /* Copies `length` bytes, or up to the end of `from`. The descriptors' positions stay. */
 bool copy_range(int from, int64_t from_offset, int to, int64_t to_offset, int64_t length);
-/* Copies a file with its mode and times, or a symbolic link. `to` appears whole or not at all. */
+/* Copies a file with its mode and times, a symbolic link, or a node. `to` appears whole or not at
+ * all. */
 bool path_copy(const char *from, const char *to);
 /* Renames, or copies and removes between file systems. */
 bool path_move(const char *from, const char *to);

@@ -220,18 +220,40 @@ const char *scratch_next_original(const char *directory, const struct row **curs
     return NULL;
 }
 
+static bool is_real_node(const char *path)
+{
+    struct stat status;
+    return lstat(path, &status) == 0 && is_node(status.st_mode);
+}
+
 bool scratch_locate(const char *path, char *place)
 {
-    struct stat upper, lower;
+    struct stat upper = {0}, lower;
     const char *real = find_real(path, &lower);
     if (!find_place(path, place))
         real = path;
     else if (lstat(place, &upper) == 0 && real &&
              !(S_ISDIR(upper.st_mode) && S_ISDIR(lower.st_mode)))
         real = NULL;
+    if (is_node(upper.st_mode) && is_real_node(path))
+        real = path;
     if (real)
         path_join(place, real, "");
     return !real;
+}
+
+bool scratch_is_directory(const char *path)
+{
+    char place[PATH_MAX];
+    struct stat status;
+    if (files_are_repeated() && files_follow(path))
+        scratch_locate(path, place);
+    else if (!path_join(place, path, ""))
+        return false;
+    /* A canonical path keeps the links of these two. */
+    bool follows = path_below(path, "/proc") || path_below(path, "/dev");
+    return (follows ? stat : lstat)(place, &status) == 0 &&
+           (S_ISDIR(status.st_mode) || fail(ENOTDIR));
 }
 
 static bool read_visible_link(const char *path, char *target)
@@ -254,11 +276,24 @@ static bool make_absolute(int directory, const char *given, char *path)
     char base[PATH_MAX] = "";
     if (*given != '/' && !(directory == AT_FDCWD ? getcwd(base, sizeof base) != NULL
                                                  : path_of_descriptor(directory, base)))
-        return false;
+        return fail(EBADF);
     if (!path_format(path, "%s%s%s", base, *base ? "/" : "", given))
         return false;
     scratch_to_path(path);
     return true;
+}
+
+/* The scratch tree would only miss the directory. */
+static bool is_below_file(const char *path)
+{
+    char above[PATH_MAX];
+    if (!files_are_repeated() || path_exists(path) || errno != ENOTDIR ||
+        !path_join(above, path, ""))
+        return false;
+    while (path_go_up(above) && !scratch_is_directory(above))
+        if (errno == ENOTDIR && path_exists(above))
+            return true;
+    return false;
 }
 
 bool scratch_canonical(int directory, const char *given, bool follows, char *path)
@@ -270,9 +305,12 @@ bool scratch_canonical(int directory, const char *given, bool follows, char *pat
     *path = '\0';
     for (char *name = rest; *(name += strspn(name, "/"));) {
         size_t length = strcspn(name, "/"), end = strlen(path);
-        if (length == 2 && !strncmp(name, "..", 2))
+        bool is_dots = length <= 2 && !strncmp(name, "..", length);
+        if (is_dots && *path && (length == 2 || !name[length]) && !scratch_is_directory(path))
+            return false;
+        if (is_dots && length == 2)
             path_go_up(path);
-        else if (length > 1 || *name != '.') {
+        else if (!is_dots) {
             if (end + length + 2 > PATH_MAX)
                 return fail(ENAMETOOLONG);
             sprintf(path + end, "/%.*s", (int)length, name);
@@ -290,7 +328,7 @@ bool scratch_canonical(int directory, const char *given, bool follows, char *pat
         strcat(target, name);
         name = strcpy(rest, target);
     }
-    return *path || path_join(path, "/", "");
+    return *path ? !is_below_file(path) || fail(ENOTDIR) : path_join(path, "/", "");
 }
 
 /* The scratch tree gets the path's parent if the program can see that directory, and may write. */
@@ -311,6 +349,12 @@ bool scratch_create(const char *path, bool is_directory, char *place)
     if (!is_directory)
         scratch_prepare_again(path);
     return find_real(path, &status) && !is_prepared(path) ? fail(EEXIST) : prepare(path, place);
+}
+
+bool scratch_create_node(const char *path, char *place)
+{
+    return scratch_create(path, false, place) && (!path_exists(place) || fail(EEXIST)) &&
+           (!is_real_node(path) || unlink(path) == 0) && path_make_parents(path);
 }
 
 static bool make_sparse(const char *place, off_t size)
@@ -357,6 +401,8 @@ bool scratch_remove(const char *path, bool is_directory)
     char place[PATH_MAX];
     struct stat status;
     const char *real = find_real(path, &status);
+    if (!is_directory && !scratch_locate(path, place) && is_real_node(place) && unlink(place) != 0)
+        return false;
     if (real && S_ISDIR(status.st_mode) != is_directory)
         return fail(is_directory ? ENOTDIR : EISDIR);
     if (real && is_directory && !is_empty(path, real))

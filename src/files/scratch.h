@@ -34,8 +34,12 @@ bool scratch_is_known(const char *path);
 bool scratch_has_prepared(void);
 
 /* Resolves the program's path to an absolute one without links, dots and aliases, in any phase.
- * With `follows`, a link at the end is resolved too. */
+ * With `follows`, a link at the end is resolved too. ELOOP, ENOENT and ENOTDIR are the path's own
+ * faults. */
 bool scratch_canonical(int directory, const char *given, bool follows, char *path);
+
+/* Returns whether the program sees a directory there, in any phase. */
+bool scratch_is_directory(const char *path);
 
 /* Returns whether the real path shows through the scratch tree. */
 bool scratch_shows_real(const char *path);
@@ -53,6 +57,10 @@ const char *scratch_next_original(const char *directory, const struct row **curs
 bool scratch_locate(const char *path, char *place);
 /* Finds where to create the path, which fails if the path exists and is not prepared. */
 bool scratch_create(const char *path, bool is_directory, char *place);
+/* Other processes look for a node at its real path, also after the arrival. So the caller makes it
+ * there, where this call has removed the node of an earlier start. A copy at `place` lets it show.
+ */
+bool scratch_create_node(const char *path, char *place);
 /* Finds where to change the path's file. A real file is copied, unless `flags` empty it. */
 bool scratch_change(const char *path, int flags, char *place);
 bool scratch_remove(const char *path, bool is_directory);

@@ -63,8 +63,9 @@ static struct listing *find_listing(const DIR *real)
 WRAPPER(DIR *, opendir, const char *path)
 {
     struct call call;
-    call_begin(&call, INTENT_LOOK, AT_FDCWD, path, 0);
-    return begin_listing(NEXT(opendir)(call.path));
+    return call_begin(&call, INTENT_LOOK, AT_FDCWD, path, 0)
+               ? begin_listing(NEXT(opendir)(call.path))
+               : NULL;
 }
 
 WRAPPER(DIR *, fdopendir, int fd)

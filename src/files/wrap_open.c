@@ -51,6 +51,18 @@ SAME_AS(int, creat, (const char *path, mode_t mode),
 SAME_AS(int, creat64, (const char *path, mode_t mode), wrap_creat(path, mode))
 /* clang-format on */
 
+/* The C library copies the path, and opens it without a call of a wrapper. */
+WRAPPER(int, posix_spawn_file_actions_addopen, void *actions, int fd, const char *path, int flags,
+        mode_t mode)
+{
+    struct call call;
+    int reason = call_begin(&call, INTENT_OPEN, AT_FDCWD, path, flags | OPENS_LATER)
+                     ? NEXT(posix_spawn_file_actions_addopen)(actions, fd, call.path, flags, mode)
+                     : errno;
+    call_end(&call, reason ? -1 : 0);
+    return reason;
+}
+
 static int flags_of(const char *mode)
 {
     size_t length = strcspn(mode, ",");
@@ -192,6 +204,7 @@ WRAPPER(ssize_t, writev, int fd, const struct iovec *pieces, int count)
     {                                                                                              \
         return call_write(fd, offset, (int64_t)(length)) ? NEXT(name) arguments : -1;              \
     }
+#define AT_MOST(size) ((size) < INT64_MAX ? (size) : INT64_MAX)
 #define DUPLICATES(name, parameters, arguments)                                                    \
     WRAPPER(int, name, LIST parameters)                                                            \
     {                                                                                              \
@@ -209,6 +222,18 @@ WRITES(ssize_t, pwritev, fd, offset, total_length(pieces, count),
        (int fd, const struct iovec *pieces, int count, off_t offset), (fd, pieces, count, offset))
 WRITES(ssize_t, pwritev64, fd, offset, total_length(pieces, count),
        (int fd, const struct iovec *pieces, int count, off_t offset), (fd, pieces, count, offset))
+WRITES(ssize_t, pwritev2, fd, offset, total_length(pieces, count),
+       (int fd, const struct iovec *pieces, int count, off_t offset, int how),
+       (fd, pieces, count, offset, how))
+SAME_AS(ssize_t, pwritev64v2, (int fd, const struct iovec *pieces, int count, off_t offset, int how),
+        wrap_pwritev2(fd, pieces, count, offset, how))
+WRITES(ssize_t, sendfile, fd, -1, AT_MOST(size), (int fd, int from, off_t *offset, size_t size),
+       (fd, from, offset, size))
+SAME_AS(ssize_t, sendfile64, (int fd, int from, off_t *offset, size_t size),
+        wrap_sendfile(fd, from, offset, size))
+WRITES(ssize_t, copy_file_range, fd, offset ? *offset : -1, AT_MOST(size),
+       (int from, off_t *from_offset, int fd, off_t *offset, size_t size, unsigned how),
+       (from, from_offset, fd, offset, size, how))
 WRITES(int, aio_write, job->aio_fildes, job->aio_offset, job->aio_nbytes, (struct aiocb *job), (job))
 WRITES(int, aio_write64, job->aio_fildes, job->aio_offset, job->aio_nbytes, (struct aiocb *job),
        (job))

@@ -3,7 +3,9 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "files/call.h"
@@ -61,6 +63,7 @@ LOOKS(statvfs64, 0, (const char *path, void *status), (call.path, status))
 LOOKS(access, 0, (const char *path, int mode), (call.path, mode))
 LOOKS(eaccess, 0, (const char *path, int mode), (call.path, mode))
 LOOKS(euidaccess, 0, (const char *path, int mode), (call.path, mode))
+ON_PATH(long, pathconf, INTENT_LOOK, AT_FDCWD, 0, (const char *path, int name), (call.path, name))
 LOOKS(chdir, 0, (const char *path), (call.path))
 ON_PATH(int, statx, INTENT_LOOK, at, flags,
         (int at, const char *path, int flags, unsigned mask, void *status),
@@ -85,6 +88,10 @@ ALTERS(chown, 0, (const char *path, uid_t user, gid_t group), (call.path, user, 
 ALTERS(lchown, NO_LINK, (const char *path, uid_t user, gid_t group), (call.path, user, group))
 ALTERS(utime, 0, (const char *path, const void *times), (call.path, times))
 ALTERS(utimes, 0, (const char *path, const void *times), (call.path, times))
+ALTERS(lchmod, NO_LINK, (const char *path, mode_t mode), (call.path, mode))
+ALTERS(lutimes, NO_LINK, (const char *path, const void *times), (call.path, times))
+ALTERS(removexattr, 0, (const char *path, const char *key), (call.path, key))
+ALTERS(lremovexattr, NO_LINK, (const char *path, const char *key), (call.path, key))
 ALTERS(setxattr, 0, (const char *path, const char *key, const void *value, size_t size, int how),
        (call.path, key, value, size, how))
 ALTERS(lsetxattr, NO_LINK,
@@ -92,6 +99,9 @@ ALTERS(lsetxattr, NO_LINK,
        (call.path, key, value, size, how))
 ON_PATH(int, fchmodat, INTENT_ALTER, at, flags, (int at, const char *path, mode_t mode, int flags),
         (at, call.path, mode, flags))
+ON_PATH(int, fchownat, INTENT_ALTER, at, flags,
+        (int at, const char *path, uid_t user, gid_t group, int flags),
+        (at, call.path, user, group, flags))
 ON_PATH(int, utimensat, INTENT_ALTER, at, flags,
         (int at, const char *path, const void *times, int flags), (at, call.path, times, flags))
 
@@ -118,8 +128,9 @@ WRAPPER(int, __fxstatat, int version, int at, const char *path, void *status, in
     struct call call;
     if (!NEXT(__fxstatat))
         return wrap_fstatat(at, path, status, flags);
-    call_begin(&call, INTENT_LOOK, at, path, flags);
-    return NEXT(__fxstatat)(version, at, call.path, status, flags);
+    return call_begin(&call, INTENT_LOOK, at, path, flags)
+               ? NEXT(__fxstatat)(version, at, call.path, status, flags)
+               : call.result;
 }
 
 #define OLD_STAT(name, flags)                                                                      \
@@ -134,6 +145,51 @@ OLD_STAT(__lxstat64, NO_LINK)
 SAME_AS(int, __fxstatat64, (int version, int at, const char *path, void *status, int flags),
         wrap___fxstatat(version, at, path, status, flags))
 /* clang-format on */
+
+/* A C library before 2.33 has no mknod, and a later one hides __xmknod. */
+static int make_node(int at, const char *path, mode_t mode, dev_t device)
+{
+    struct call call;
+    if (device > UINT_MAX) {
+        errno = EINVAL;
+        return -1;
+    }
+    int result = call_begin(&call, INTENT_MAKE, at, path, is_node(mode) ? MAKES_NODE : 0)
+                     ? (int)syscall(SYS_mknodat, at, call.path, mode, (unsigned)device)
+                     : call.result;
+    call_end(&call, result);
+    return result;
+}
+
+/* clang-format off */
+SAME_AS(int, mkfifo, (const char *path, mode_t mode), make_node(AT_FDCWD, path, mode | S_IFIFO, 0))
+SAME_AS(int, mkfifoat, (int at, const char *path, mode_t mode),
+        make_node(at, path, mode | S_IFIFO, 0))
+SAME_AS(int, mknod, (const char *path, mode_t mode, dev_t device),
+        make_node(AT_FDCWD, path, mode, device))
+SAME_AS(int, mknodat, (int at, const char *path, mode_t mode, dev_t device),
+        make_node(at, path, mode, device))
+SAME_AS(int, __xmknod, (int version, const char *path, mode_t mode, const dev_t *device),
+        ((void)version, make_node(AT_FDCWD, path, mode, *device)))
+SAME_AS(int, __xmknodat, (int version, int at, const char *path, mode_t mode, const dev_t *device),
+        ((void)version, make_node(at, path, mode, *device)))
+/* clang-format on */
+
+/* The address stays as it is, since the socket tells it to the program and to its peers. */
+WRAPPER(int, bind, int fd, const struct sockaddr_un *address, socklen_t size)
+{
+    const size_t offset = offsetof(struct sockaddr_un, sun_path);
+    char path[sizeof *address] = "";
+    struct call call;
+    if (address && size > offset && size <= sizeof *address && address->sun_family == AF_UNIX)
+        memcpy(path, address->sun_path, size - offset);
+    int result = call_begin(&call, INTENT_MAKE, AT_FDCWD, path, MAKES_NODE)
+                     ? NEXT(bind)(fd, address, size)
+                     : call.result;
+    call_end(&call, result);
+    errno = result < 0 && errno == EEXIST ? EADDRINUSE : errno;
+    return result;
+}
 
 WRAPPER(int, truncate, const char *path, off_t length)
 {
@@ -175,7 +231,8 @@ WRAPPER(int, rename, const char *from, const char *to)
 WRAPPER(int, linkat, int from_at, const char *from, int to_at, const char *to, int flags)
 {
     struct call source, call;
-    call_begin(&source, INTENT_LOOK, from_at, from, flags & AT_SYMLINK_FOLLOW ? 0 : NO_LINK);
+    if (!call_begin(&source, INTENT_LOOK, from_at, from, flags & AT_SYMLINK_FOLLOW ? 0 : NO_LINK))
+        return source.result;
     int result = !call_begin(&call, INTENT_MAKE, to_at, to, 0) ? call.result
                  : call.is_followed && files_are_repeated() && source.is_followed &&
                          !path_below(source.path, files.scratch) && !path_exists(call.path)
@@ -204,7 +261,8 @@ WRAPPER(char *, realpath, const char *path, char *resolved)
 {
     struct call call;
     char buffer[PATH_MAX];
-    call_begin(&call, INTENT_LOOK, AT_FDCWD, path, 0);
+    if (!call_begin(&call, INTENT_LOOK, AT_FDCWD, path, 0))
+        return NULL;
     char *result = NEXT(realpath)(call.path, resolved ? resolved : buffer);
     if (result && call.is_followed)
         strcpy(result, call.canonical);

@@ -2,7 +2,11 @@
 #include "starts.h"
 
 #include <dirent.h>
+#include <spawn.h>
 #include <sys/mman.h>
+#include <sys/sendfile.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
 START_TEST(the_setup_sees_the_files_of_the_first_start)
 {
@@ -204,6 +208,97 @@ START_TEST(a_detached_start_sees_its_writes_and_changes_nothing)
 }
 END_TEST
 
+#define FAILS(call, reason)                                                                        \
+    ck_assert_msg((call) < 0 && errno == (reason), "%s: %s", #call, strerror(errno))
+
+/* Both ends meet in the setup, and again after the arrival. */
+START_TEST(pipes_and_sockets_are_made_again)
+{
+    struct sockaddr_un address = {AF_UNIX, "out/socket"};
+    const struct sockaddr *name = (const struct sockaddr *)&address;
+    for (int start = 1; start <= 3; start++) {
+        START (start, start == 1 ? FRESH : 1) {
+            int server = socket(AF_UNIX, SOCK_STREAM, 0);
+            DO(mkdir("out", 0777));
+            DO(mkfifo("gone", 0600) + unlink("gone"));
+            DO(mkfifo("out/pipe", 0600));
+            FAILS(mkfifo("out/pipe", 0600), EEXIST);
+            DO(bind(server, name, sizeof address) + listen(server, 2));
+            FAILS(bind(socket(AF_UNIX, SOCK_STREAM, 0), name, sizeof address), EADDRINUSE);
+            ck_assert_str_eq(matching("[go]*/*"), "out/pipe out/socket ");
+            int reader = open("out/pipe", O_RDONLY | O_NONBLOCK);
+            for (int has_arrived = 0; has_arrived < 2; has_arrived++) {
+                DO(connect(socket(AF_UNIX, SOCK_STREAM, 0), name, sizeof address));
+                DO(write(open("out/pipe", O_WRONLY | O_NONBLOCK), "x", 1));
+                ck_assert_int_eq(read(reader, (char[2]){0}, 2), 1);
+                if (!has_arrived)
+                    arrive();
+            }
+            if (start == 1)
+                note(1);
+            DO(mkfifo("later", 0600));
+        }
+        IS_MISSING("gone");
+    }
+}
+END_TEST
+
+START_TEST(a_wrong_path_fails_as_it_did_the_first_time)
+{
+    put("input", "w", "");
+    for (int start = 1; start <= 2; start++) {
+        START (start, start == 1 ? FRESH : 1) {
+            DO(symlink("loop", "loop"));
+            FAILS(open("loop", O_RDONLY), ELOOP);
+            FAILS(opendir("loop") ? 0 : -1, ELOOP);
+            FAILS(open("missing/", O_WRONLY | O_CREAT, 0600), EISDIR);
+            FAILS(access("missing/../input", F_OK), ENOENT);
+            FAILS(access("input/", F_OK), ENOTDIR);
+            FAILS(access("input/below", F_OK), ENOTDIR);
+            FAILS(mkdir("input/below", 0777), ENOTDIR);
+            FAILS(mkdir("input/", 0777), EEXIST);
+            FAILS(unlink("input/"), ENOTDIR);
+            FAILS(rename("input", "missing/"), ENOTDIR);
+            DO(mkdir("folder/", 0777) + rename("folder/", "other/") + rmdir("other/"));
+            arrive();
+            note(start);
+        }
+    }
+}
+END_TEST
+
+START_TEST(the_kernel_and_a_spawn_write_no_real_file_either)
+{
+    posix_spawn_file_actions_t actions;
+    pid_t child;
+    put("source", "w", "new");
+    START (1, FRESH) {
+        arrive();
+        put("sent", "w", "old");
+        put("copied", "w", "old");
+        put("spawned", "w", "old");
+        note(1);
+    }
+    START (2, 1) {
+        DO(onward_files_end_setup());
+        DO(sendfile(open("sent", O_RDWR), open("source", O_RDONLY), NULL, 3));
+        DO(copy_file_range(open("source", O_RDONLY), NULL, open("copied", O_RDWR), NULL, 3, 0));
+        ck_assert(
+            !posix_spawn_file_actions_init(&actions) &&
+            !posix_spawn_file_actions_addopen(&actions, 1, "spawned", O_WRONLY | O_TRUNC, 0) &&
+            !posix_spawnp(&child, "true", &actions, NULL, (char *[]){(char[]){"true"}, NULL},
+                          environ));
+        await_child(child);
+        HOLDS("sent", "new");
+        HOLDS("copied", "new");
+        HOLDS("spawned", "");
+    }
+    HOLDS("sent", "old");
+    HOLDS("copied", "old");
+    HOLDS("spawned", "old");
+}
+END_TEST
+
 int main(void)
 {
     const TTest *tests[] = {the_setup_sees_the_files_of_the_first_start,
@@ -212,6 +307,9 @@ int main(void)
                             other_new_names_keep_working,
                             directory_duplicates_and_mappings_arrive,
                             an_open_hdf5_file_is_named_and_never_mixed,
-                            a_detached_start_sees_its_writes_and_changes_nothing};
+                            a_detached_start_sees_its_writes_and_changes_nothing,
+                            pipes_and_sockets_are_made_again,
+                            a_wrong_path_fails_as_it_did_the_first_time,
+                            the_kernel_and_a_spawn_write_no_real_file_either};
     return run_tests("setup", tests, sizeof tests / sizeof *tests);
 }
