@@ -351,10 +351,31 @@ bool scratch_create(const char *path, bool is_directory, char *place)
     return find_real(path, &status) && !is_prepared(path) ? fail(EEXIST) : prepare(path, place);
 }
 
+static bool name_lent_mark(char *mark, const char *path)
+{
+    return path_format(mark, "%s.removed/lent.%016" PRIx64, files.scratch, table_hash(path));
+}
+
+/* A node needs real directories above it. They go again with those of the scratch tree. */
+static bool lend_parents(const char *path)
+{
+    char above[PATH_MAX], place[PATH_MAX];
+    struct stat status;
+    for (const char *end = path; (end = strchr(end + 1, '/'));) {
+        if (!path_format(above, "%.*s", (int)(end - path), path) || path_exists(above))
+            continue;
+        mode_t mode = find_place(above, place) && stat(place, &status) == 0 ? status.st_mode : 0700;
+        if (!name_lent_mark(place, above) || !path_make_parents(place) ||
+            !path_mark_number(place, 1) || (mkdir(above, mode & 07777) != 0 && errno != EEXIST))
+            return false;
+    }
+    return true;
+}
+
 bool scratch_create_node(const char *path, char *place)
 {
     return scratch_create(path, false, place) && (!path_exists(place) || fail(EEXIST)) &&
-           (!is_real_node(path) || unlink(path) == 0) && path_make_parents(path);
+           (!is_real_node(path) || unlink(path) == 0) && lend_parents(path);
 }
 
 static bool make_sparse(const char *place, off_t size)
@@ -410,6 +431,8 @@ bool scratch_remove(const char *path, bool is_directory)
     if (!find_place(path, place) ||
         ((is_directory ? rmdir(place) : unlink(place)) != 0 && !(real && errno == ENOENT)))
         return false;
+    if (is_directory && name_lent_mark(place, path) && unlink(place) == 0)
+        (void)rmdir(path); /* Another process may have put a file there. */
     return !(real || scratch_waypoint() > 0) || mark_removed(path);
 }
 

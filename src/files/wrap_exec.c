@@ -27,6 +27,7 @@ enum { HEAD_BYTES = 4096, ADDRESS_BYTES = 80, CANNOT_EXECUTE = 126 };
 static char library[PATH_MAX];
 
 struct launch {
+    char found[PATH_MAX]; /* in PATH */
     struct call call;
     const char *path;
     char preload[2 * PATH_MAX], address[ADDRESS_BYTES];
@@ -113,10 +114,10 @@ static char *const *prepare(struct launch *launch, const char *path, bool search
     if (!is_on() || !path)
         return given;
     if (searches && !strchr(path, '/'))
-        file = search(path, launch->call.place);
-    else if (call_begin(&launch->call, INTENT_LOOK, AT_FDCWD, path, 0) &&
-             launch->call.is_followed && launch->call.path != path &&
-             !is_same_file(path, launch->call.path))
+        file = search(path, launch->found);
+    if ((!searches || strchr(file, '/')) &&
+        call_begin(&launch->call, INTENT_LOOK, AT_FDCWD, file, 0) && launch->call.is_followed &&
+        launch->call.path != file && !is_same_file(file, launch->call.path))
         file = launch->path = launch->call.path;
     if (!can_follow(file)) {
         /* Libraries run ldconfig and their own helpers, which leave the script's files alone. */

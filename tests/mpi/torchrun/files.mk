@@ -1,5 +1,6 @@
 mpi_tests += \
 	tests/mpi/torchrun/script.mpi \
+	tests/mpi/torchrun/script_cpython.mpi \
 	tests/mpi/torchrun/script_drill.mpi \
 	tests/mpi/torchrun/script_ends.mpi \
 	tests/mpi/torchrun/script_full.mpi \
@@ -13,7 +14,7 @@ mpi_tests += \
 	tests/mpi/torchrun/script_stop.mpi \
 	tests/mpi/torchrun/script_units.mpi \
 	tests/mpi/torchrun/script_witness.mpi
-EXTRA_DIST += tests/mpi/lib/room.sh tests/mpi/torchrun/large.py tests/mpi/torchrun/slow_death.py \
+EXTRA_DIST += tests/mpi/lib/room.sh tests/mpi/torchrun/cpython.py tests/mpi/torchrun/large.py tests/mpi/torchrun/slow_death.py \
 	tests/script/shapes_devices.py tests/script/test_devices.py
 EXTRA_DIST += tests/mpi/lib/torchrun.sh tests/mpi/torchrun/held_orders.c tests/mpi/torchrun/train.py \
 	tests/script/shapes_sweeps.py tests/script/test_sweeps.py tests/script/site-packages/sweeper.py \

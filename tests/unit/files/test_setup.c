@@ -220,7 +220,8 @@ START_TEST(pipes_and_sockets_are_made_again)
         START (start, start == 1 ? FRESH : 1) {
             int server = socket(AF_UNIX, SOCK_STREAM, 0);
             DO(mkdir("out", 0777));
-            DO(mkfifo("gone", 0600) + unlink("gone"));
+            DO(mkdir("gone", 0700) + mkfifo("gone/pipe", 0600) + unlink("gone/pipe"));
+            DO(rmdir("gone") + mkfifo("gone", 0600) + unlink("gone"));
             DO(mkfifo("out/pipe", 0600));
             FAILS(mkfifo("out/pipe", 0600), EEXIST);
             DO(bind(server, name, sizeof address) + listen(server, 2));
