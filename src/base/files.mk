@@ -59,6 +59,7 @@ libbase_la_SOURCES = \
 	src/base/shown_lines.h \
 	src/base/signal_handler.c \
 	src/base/signal_handler.h \
+	src/base/slurm_step.h \
 	src/base/spawned.c \
 	src/base/spawned.h \
 	src/base/stack_dump.c \

@@ -8,6 +8,7 @@
 #include "apps/gang/gang.h"
 #include "apps/gang/gang_command.h"
 #include "apps/gang/gang_logs.h"
+#include "base/slurm_step.h"
 #include "base/texts.h"
 #include "host/setup/stored_input.h"
 
@@ -73,7 +74,7 @@ static int set_slurm(struct gang_command *command, int place, const struct gang_
     const char *tasks = getenv("SLURM_NTASKS"), *per_node = getenv("SLURM_NTASKS_PER_NODE");
     bool is_task = per_node ? strtoul(per_node, NULL, 10) == order->local_world_size
                             : tasks && strtoul(tasks, NULL, 10) == order->world_size;
-    bool stays = order->group_world_size == 1 && (!is_task || getenv("SLURM_STEP_ID"));
+    bool stays = order->group_world_size == 1 && (!is_task || slurm_is_in_step());
     uint32_t count = is_task ? order->world_size : order->group_world_size;
     const struct {
         const char *name;

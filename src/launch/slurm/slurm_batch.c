@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/slurm_step.h"
 #include "launch/batch/ask.h"
 #include "launch/batch/batch.h"
 #include "launch/slurm/slurm.h"
@@ -34,7 +35,7 @@ static bool find_job(struct batch_job *job)
                               .is_interactive = strcmp(kind ? kind : "", "BATCH") != 0,
                               .has_copies = read_number("SLURM_STEP_NUM_TASKS") > 1};
     job->begin_s = job->start ? strtod(job->start, NULL) : 0;
-    job->is_in_step = getenv("SLURM_STEP_ID") != NULL;
+    job->is_in_step = slurm_is_in_step();
     job->script_pid = job->is_in_step ? 0 : read_number("SLURM_TASK_PID");
     job->copy = job->has_copies ? read_number("SLURM_PROCID") : 0;
     return true;

@@ -21,6 +21,7 @@
 #include "base/clock.h"
 #include "base/process/child.h"
 #include "base/say.h"
+#include "base/slurm_step.h"
 #include "launch/slurm/slurm.h"
 #include "launch/slurm/slurm_ask.h"
 #include "launch/slurm/slurm_joined.h"
@@ -95,7 +96,7 @@ static void start_news(const struct places *places, bool gives_back, bool needs_
     if (!first || !slurm_is_inside())
         return;
     bool by_step = batch_reaches(places->agent);
-    const char *own = getenv("SLURM_STEP_ID") ? NULL : getenv("SLURMD_NODENAME");
+    const char *own = slurm_is_in_step() ? NULL : getenv("SLURMD_NODENAME");
     if (by_step || own) /* A task on the script's node alone has no other step. */
         start_step(&sources[HEAR], places, by_step ? first : own, "hear");
     if (gives_back && second) /* A job cannot give back its only node. */

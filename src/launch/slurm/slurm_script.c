@@ -107,13 +107,15 @@ static const char *read_field(const char *key, const char *ends)
     return is_one_of(value, unset) ? "" : value;
 }
 
-/* Slurm requeues a job that ends in its grace time. It remembers that through any other requeue,
- * and holds a job that has ended so MaxBatchRequeue times. */
+/* Since 24.05 Slurm requeues a job that ends in its grace time. It remembers that through any other
+ * requeue, and holds a job that has ended so MaxBatchRequeue times, or once with
+ * --requeue=expedite. */
 enum batch_preemption slurm_find_preemption(void)
 {
     static const char script[] =
         "value() { sed -n \"s/.*\\<$1 *= *\\([^ ]*\\).*/\\1/p\"; }\n"
         "config=$(scontrol show config)\n"
+        "case $(echo \"$config\" | value SLURM_VERSION) in 1?.* | 2[0-3].*) exit 1 ;; esac\n"
         "case $(echo \"$config\" | value PreemptType) in\n"
         "*qos) mode=$(sacctmgr -nP show qos \"name=$2\" format=preemptmode) || exit ;;\n"
         "*) mode=$(scontrol show partition \"$1\" | value PreemptMode) ;;\n"
@@ -126,13 +128,14 @@ enum batch_preemption slurm_find_preemption(void)
                    (const char *const[]){"RUNNING", "SIGNALING", NULL}) ||
         *read_field("Requeue", " \n") != '1')
         return PREEMPTION_NONE;
+    bool is_held_then = *read_field("ExpeditedRequeue", " \n") != '\0';
     long ends = atol(read_field("BatchFlag", " \n")); /* This counts from 1. */
     snprintf(partition, sizeof partition, "%.255s", read_field("Partition", " \n"));
     snprintf(quality, sizeof quality, "%.255s", read_field("QOS", " \n"));
     if (!ask((const char *[]){"sh", "-c", script, "sh", partition, quality, NULL}, &result))
         return PREEMPTION_NONE;
-    long most = *result.output ? atol(result.output) : 5; /* Before 23.02 that was fixed. */
-    return ends + 1 < most ? PREEMPTION_REQUEUES : PREEMPTION_IS_REMEMBERED;
+    long most = atol(result.output);
+    return ends + 1 < most && !is_held_then ? PREEMPTION_REQUEUES : PREEMPTION_IS_REMEMBERED;
 }
 
 /* ---- options that the record lacks ---- */

@@ -174,6 +174,46 @@ START_TEST(finds_the_habits_of_a_script)
 }
 END_TEST
 
+static const struct {
+    const char *version, *of_job;
+    enum batch_preemption expected;
+} preemptions[] = {
+    {"22.05.8", "", PREEMPTION_NONE},
+    {"23.11.4", "", PREEMPTION_NONE},
+    {"24.05.0", "", PREEMPTION_REQUEUES},
+    {"26.05.5", "", PREEMPTION_REQUEUES},
+    {"26.05.5", "ExpeditedRequeue=Yes", PREEMPTION_IS_REMEMBERED},
+};
+
+START_TEST(leaves_a_requeue_only_to_a_slurm_that_does_it)
+{
+    begin_job("17", "n0");
+    setenv("SLURM_TASK_PID", "1", 1);
+    setenv("VERSION", preemptions[_i].version, 1);
+    setenv("OF_JOB", preemptions[_i].of_job, 1);
+    stand_in("scontrol",
+             "case $2 in\n"
+             "job) echo \" JobState=RUNNING Requeue=1 BatchFlag=1 PreemptTime=5 $OF_JOB\" ;;\n"
+             "partition) echo PreemptMode=REQUEUE ;;\n"
+             "*) echo 'MaxBatchRequeue = 5'; echo \"SLURM_VERSION = $VERSION\" ;;\n"
+             "esac");
+    ck_assert_int_eq(batch_now()->find_preemption(), preemptions[_i].expected);
+    end_job();
+}
+END_TEST
+
+START_TEST(knows_the_script_by_the_batch_steps_number)
+{
+    struct batch_job job;
+    begin_job("17", "n0");
+    setenv("SLURM_TASK_PID", "45", 1);
+    setenv("SLURM_STEP_ID", _i ? "-5" : "0", 1);
+    ck_assert(batch_now()->find_job(&job));
+    ck_assert_int_eq(job.script_pid, _i ? 45 : 0);
+    end_job();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("slurm_ask");
@@ -192,6 +232,9 @@ int main(void)
     tcase_add_loop_test(tests, keeps_growing_jobs_off_nvlink_only_with_imex, 0, 2);
     tcase_add_test(tests, reads_time_limits);
     tcase_add_test(tests, finds_the_habits_of_a_script);
+    tcase_add_loop_test(tests, leaves_a_requeue_only_to_a_slurm_that_does_it, 0,
+                        sizeof preemptions / sizeof *preemptions);
+    tcase_add_loop_test(tests, knows_the_script_by_the_batch_steps_number, 0, 2);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
