@@ -57,7 +57,7 @@ slurm_tests = \
 	tests/slurm/resident.slurm \
 	tests/slurm/step_options.slurm \
 	tests/slurm/many_nodes.slurm
-EXTRA_DIST += tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh
+EXTRA_DIST += tests/slurm/unpack tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh
 EXTRA_DIST += tests/slurm/recipe_inputs
 EXTRA_DIST += tests/slurm/generated/cluster.py tests/slurm/generated/compare.py tests/slurm/generated/compose.py
 EXTRA_DIST += tests/slurm/generated/run.py tests/slurm/generated/work.c tests/slurm/generated/work.py

@@ -30,8 +30,21 @@ report_when_dead() { # NODE
     done
 }
 
+# With SLURM_ROOT, the Slurm that tests/slurm/unpack has put there covers the machine's, for this scenario alone.
+choose_slurm() {
+    [ -n "${ONWARD_LAB_OWN_MOUNTS:-}" ] || fail "SLURM_ROOT: expected root, and mount namespaces"
+    root=$(realpath -e -- "$SLURM_ROOT") || fail "SLURM_ROOT: expected a directory of tests/slurm/unpack"
+    plugins=$(cd "$root" && echo usr/lib/*/slurm-wlm)
+    for folder in usr/bin usr/sbin "${plugins%/*}"; do
+        mount -n -t overlay -o "lowerdir=$root/$folder:/$folder" slurm "/$folder"
+    done
+    mount -n --bind "$root/$plugins" "/$plugins" # None of the machine's plugins may show.
+    echo "$name: with $(slurmd -V)"
+}
+
 # start_slurm N: N compute nodes that are idle, and $login. With SLURM_SILENT_S, Slurm itself finds dead nodes.
 start_slurm() {
+    [ -z "${SLURM_ROOT:-}" ] || choose_slurm
     start_lab $(($1 + 1))
     login=n$1
     nodes=$(seq -f 'n%.0f' 0 $(($1 - 1)))
