@@ -50,6 +50,7 @@ slurm_tests = \
 	tests/slurm/lent_launcher.slurm \
 	tests/slurm/site.slurm \
 	tests/slurm/site_limits.slurm \
+	tests/slurm/private_nodes.slurm \
 	tests/slurm/join.slurm \
 	tests/slurm/give_back.slurm \
 	tests/slurm/gpus.slurm \

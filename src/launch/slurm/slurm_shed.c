@@ -24,7 +24,8 @@ static const double query_limit_s = 15, connect_s = 4, pause_s = 15;
 struct probe {
     bool is_settled; /* The job has lost the node, or has to keep it. */
     bool is_missed;  /* by Slurm */
-    int socket;      /* on its way to the node's slurmd, or -1 */
+    bool has_warned;
+    int socket; /* on its way to the node's slurmd, or -1 */
 };
 
 /* The sweep after a restart of mpirun spares a process without ONWARD_INCARNATION, as this one is.
@@ -54,14 +55,20 @@ void slurm_shed_hosts(const struct places *places, const struct hosts *lost,
     free(list);
 }
 
-/* Slurm lets no job give up the node of its script. */
+/* Slurm lets no job give up the node of its script. With PrivateData=nodes it shows no node, but
+ * tells its address since 23.11. Otherwise the node's name has to do. */
 static void begin_probe(const char *node, struct probe *probe)
 {
     static const char script[] =
         "value() { sed -n \"s/.*\\<$1 *= *\\([^ ]*\\).*/\\1/p\"; }\n"
-        "job=$(squeue -h -j \"$1\" -o '%B %N') && node=$(scontrol show node \"$2\") || exit\n"
+        "job=$(squeue -h -j \"$1\" -o '%B %N') || exit\n"
         "[ \"${job% *}\" != \"$2\" ] && scontrol show hostnames \"${job#* }\" | grep -qxF \"$2\" "
         "|| exit 0\n"
+        "node=$(scontrol show node \"$2\" 2>&1) || case $node in\n"
+        "*'ermission denied'*) node=\"NodeAddr=$2 $(scontrol getaddrs \"$2\" 2>/dev/null |\n"
+        "  sed -En 's/^[^ ]*: \\[?([^]]*)]?:([0-9]+)$/NodeAddr=\\1 Port=\\2/p')\" ;;\n"
+        "*) exit 1 ;;\n"
+        "esac\n"
         "port=$(echo \"$node\" | value Port)\n"
         "echo \"$node\" | value NodeAddr\n"
         "echo \"${port:-$(scontrol show config | value SlurmdPort)}\"\n"
@@ -76,8 +83,15 @@ static void begin_probe(const char *node, struct probe *probe)
         return;
     probe->is_settled = !*result.output;
     probe->is_missed = strstr(result.output, "NOT_RESPONDING") != NULL;
-    if (sscanf(result.output, "%255s %7s", name, port) != 2 ||
-        getaddrinfo(name, port, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &address) != 0)
+    if (sscanf(result.output, "%255s %7s", name, port) != 2)
+        return;
+    int failure = getaddrinfo(name, port, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &address);
+    if (failure && !probe->is_missed && !probe->has_warned)
+        say("warning: job %s keeps the silent node %s for now, since its address is unknown (%s): "
+            "expected `#SBATCH --no-kill'",
+            slurm_job_name(), node, gai_strerror(failure));
+    probe->has_warned |= failure != 0;
+    if (failure)
         return;
     probe->socket = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (probe->socket >= 0) /* end_probe reads the result. */
