@@ -8,6 +8,7 @@ libonward_entry_la_SOURCES = \
 	src/entry/apptainer_command.c \
 	src/entry/batch_signals.c \
 	src/entry/constructor.h \
+	src/entry/kept_preload.c \
 	src/entry/python_command.c \
 	src/entry/restart_notes.c \
 	src/entry/restart_notes.h \
