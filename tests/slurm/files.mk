@@ -19,6 +19,7 @@ slurm_quick_tests = \
 	tests/slurm/node_loss.slurm \
 	tests/slurm/srun_block.slurm \
 	tests/slurm/last_lines.slurm \
+	tests/slurm/plain_run.slurm \
 	tests/slurm/torchrun.slurm \
 	tests/slurm/unhealthy.slurm \
 	tests/slurm/drain.slurm \

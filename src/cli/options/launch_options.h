@@ -56,7 +56,8 @@ struct launch_options {
     /* A verb sets this to get --requeue in each batch job, unless --no-requeue is given. The verbs
      * of earlier releases do not: their job scripts may read the exit status 75. */
     bool requeues_by_default;
-    bool only_failed; /* resume: commands of a farm that failed run again */
+    char *const *plain_command; /* A verb sets this if the command can run without onward. */
+    bool only_failed;           /* resume: commands of a farm that failed run again */
 };
 
 /* How long an option holds. */

@@ -20,6 +20,8 @@ libcli_la_SOURCES += \
 	src/cli/start/line_entry.h \
 	src/cli/start/next_job.c \
 	src/cli/start/next_job.h \
+	src/cli/start/plain_run.c \
+	src/cli/start/plain_run.h \
 	src/cli/start/same_inputs.c \
 	src/cli/start/same_inputs.h \
 	src/cli/start/script_start.c \

@@ -15,6 +15,7 @@
 #include "cli/start/growing_job.h"
 #include "cli/start/job_outputs.h"
 #include "cli/start/next_job.h"
+#include "cli/start/plain_run.h"
 #include "cli/start/same_inputs.h"
 #include "cli/start/script_start.h"
 #include "cli/start/settings.h"
@@ -63,7 +64,27 @@ struct start_paths {
     const struct job_line *job_line;
     bool again;         /* The task is resumed. */
     bool has_found_end; /* The task had reached its last step before this start. */
+    bool may_run_plainly;
+    char obstacle[ERROR_TEXT_BYTES]; /* why the command is to run plainly, or "" */
 };
+
+/* Ends a start that fails through no fault of the user's input. */
+static int blame_site(struct start_paths *paths, const struct error *error)
+{
+    if (!paths->may_run_plainly)
+        return say_error(error);
+    snprintf(paths->obstacle, sizeof paths->obstacle, "%s", error->text);
+    return EXIT_FAILURE;
+}
+
+/* A directory that the user has not named is the site's, whatever the system says against it. */
+static int refuse_task(const struct launch_options *options, struct start_paths *paths,
+                       const struct error *error)
+{
+    bool is_input = onward_exit_code(error->code) == EXIT_USAGE &&
+                    (error->errno_value == 0 || options->directory);
+    return is_input ? say_error(error) : blame_site(paths, error);
+}
 
 bool start_is_world(const struct task_record *record)
 {
@@ -190,7 +211,7 @@ static const char *or_empty(const char *text)
 
 static int supervise_claimed(const struct launch_options *options, struct rundir *rundir,
                              int64_t incarnation, const struct task_record *record,
-                             const struct start_paths *paths, struct allotment *allotment,
+                             struct start_paths *paths, struct allotment *allotment,
                              struct notify *notify)
 {
     struct error failure, *error = &failure;
@@ -232,6 +253,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.job.give_back |= settings.job.nodes.most > 0;
     settings.residents.relay = *paths->relay ? paths->relay : NULL;
     settings.residents.preloader = paths->script.preloader[0] ? paths->script.preloader : NULL;
+    paths->script.job_step.may_run_plainly = paths->may_run_plainly;
     settings.job_step = paths->script.job_step.launcher ? &paths->script.job_step : NULL;
     settings.variables = &paths->line.variables;
     struct plain_settings plain = {.restart_command = or_empty(record->plain.restart_command),
@@ -247,6 +269,9 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
         notify_hand_over(notify);
         return ending_follow(options, &paths->succession, rundir, &result);
     }
+    memcpy(paths->obstacle, result.obstacle, sizeof result.obstacle);
+    if (*paths->obstacle)
+        return EXIT_FAILURE;
     if (code != ONWARD_OK)
         return ending_leave_job(options, &paths->succession, rundir, NULL,
                                 ending_refuse(error, record, notify));
@@ -289,7 +314,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     if (rundir_claim(rundir, &incarnation, &error) != ONWARD_OK ||
         (!is_successor &&
          same_inputs_keep(&paths->same, rundir, record, &watching.hooks, &error) != ONWARD_OK))
-        return say_error(&error);
+        return refuse_task(options, paths, &error);
     if (is_successor)
         same_inputs_recall(&paths->same, options, record, rundir);
     allotment->versions = paths->same.versions;
@@ -304,7 +329,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     if (script_start_prepare(&paths->script, record, rundir_path(rundir), paths->again, &error) !=
             ONWARD_OK ||
         start_line_keep_input(&paths->line, record, rundir, paths->again, &error) != ONWARD_OK)
-        return say_error(&error);
+        return blame_site(paths, &error);
     struct notify *notify = NULL;
     if (options->notify &&
         notify_open(options->notify, base, record->task, &notify, &error) != ONWARD_OK)
@@ -396,12 +421,16 @@ static int start_program(const struct launch_options *options, struct task_recor
     int exit_code = EXIT_USAGE;
     if (code == ONWARD_OK)
         exit_code = run_opened(options, rundir, base, record, paths, &allotment);
-    else if (!may_open || rundir || paths->succession.won.term > 0 ||
+    else if (!may_open)
+        exit_code = blame_site(paths, &error);
+    else if (rundir || paths->succession.won.term > 0 ||
              !is_complete(options, record, base, &paths->same, &exit_code))
-        exit_code = say_error(&error);
+        exit_code = refuse_task(options, paths, &error);
     same_inputs_close(&paths->same);
     job_outputs_close(false);
-    if (exit_code == EXIT_USAGE)
+    if (*paths->obstacle)
+        rundir_forget_events(rundir);
+    if (exit_code == EXIT_USAGE || *paths->obstacle)
         rundir_discard(rundir);
     rundir_close(rundir);
     if (paths->has_found_end) /* The task's own copies are strays only while nobody owns it. */
@@ -437,7 +466,7 @@ static int start_own(const struct launch_options *options, struct task_record *r
     bool has_config = *record->config != '\0';
     uint32_t count = 1 + (has_config ? 1 : record->argument_count);
     if (find_own(name, variable, path, sizeof path, &error) != ONWARD_OK)
-        return say_error(&error);
+        return blame_site(paths, &error);
     const char **program = calloc(count + 1, sizeof *program);
     if (!program) {
         error_set(&error, ONWARD_ERR_MEMORY, "%s: out of memory", name);
@@ -477,8 +506,11 @@ static int choose_mpirun(const struct launch_options *options, const struct task
         .restarts =
             start_is_world(record) || (record->recovery && !strcmp(record->recovery, "restart")),
         .in_allocation = batch_now() != NULL};
-    return mpirun_choose(&paths->mpirun, is_plain ? MPIRUN_FOR_USERS_PROGRAM : MPIRUN_FOR_MEMBERS,
-                         &paths->command, error);
+    int code =
+        mpirun_choose(&paths->mpirun, is_plain ? MPIRUN_FOR_USERS_PROGRAM : MPIRUN_FOR_MEMBERS,
+                      &paths->command, error);
+    paths->may_run_plainly &= code == ONWARD_OK || !options->mpirun; /* That is bad input. */
+    return code;
 }
 
 /* Determines the task's hosts and its number of workers. */
@@ -557,17 +589,23 @@ int start_task(const struct launch_options *options, struct task_record *record,
     if (script_start_has_job_step(record) && !getenv(SUCCESSOR_VARIABLE) &&
         step_environment_keep(&error) != ONWARD_OK)
         return say_error(&error);
+    paths.may_run_plainly =
+        options->plain_command && plain_run_is_harmless(options, record->task, line);
     own_output_note();
     next_job_prepare(&here, &placed, line);
     successor_begin(&paths.succession);
     python_prepare(record->arguments, record->argument_count);
     bool found = find_place(&here, &placed, &paths, &error) == ONWARD_OK;
-    exit_code = found ? start_placed(&here, &placed, again, &paths) : say_error(&error);
+    exit_code = found ? start_placed(&here, &placed, again, &paths) : blame_site(&paths, &error);
     json_decref(paths.succession.charter);
     line_clear(&paths.line);
     free(paths.hosts);
     free(paths.gang_hosts);
     free(paths.agent);
+    if (*paths.obstacle) {
+        job_book_note_end(&line->book, record->task, LINE_HAS_RUN);
+        return plain_run(options->plain_command, paths.obstacle);
+    }
     leave_line(line, record->task, exit_code);
     return exit_code;
 }

@@ -7,6 +7,7 @@
 #include "base/job_step.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
+#include "cli/start/plain_run.h"
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
@@ -69,6 +70,7 @@ static int run_line(const struct argp *argp, const char *title, const char *row,
     struct launch_options launch;
     struct error error;
     int own = option_list_count_leading(argp, argc, argv);
+    plain_run_prepare();
     launch_options_init(&launch);
     options_parse(argp, title, own, argv, &launch);
     own += !first && own < argc && !strcmp(argv[own], "--");
@@ -91,6 +93,9 @@ static int run_line(const struct argp *argp, const char *title, const char *row,
         options_refuse("%s: out of memory", argv[0]);
     if (find_program(line.at[0], path, sizeof path, &error) != ONWARD_OK)
         options_refuse("%s", error.text);
+    if (plain_run_is_wanted())
+        return plain_run(line.at, NULL);
+    launch.plain_command = line.at;
     bool is_file;
     const char *nodes = step_line_find_nodes(site_launcher_find(row), &line, &is_file);
     if (nodes && !batch_now() && strcmp(row, "srun") != 0) /* Only the line knows the hosts. */

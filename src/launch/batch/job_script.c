@@ -120,6 +120,12 @@ bool job_script_is_held(void)
     return is_held = is_held || hears_tracer(0);
 }
 
+void job_script_release(void)
+{
+    if (tracer.pid > 0 && !child_await(&tracer, 0) && kill(tracer.pid, SIGKILL) == 0)
+        child_await(&tracer, exit_limit_s);
+}
+
 /* A shell runs no trap but that on EXIT while its command lives. After a command with &, any trap
  * would end the shell's `wait', and lead on to the next line. */
 void job_script_end(bool runs_exit_trap)

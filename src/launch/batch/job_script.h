@@ -24,6 +24,8 @@ bool job_script_has_one_line(void);
 bool job_script_hold(void);
 /* Returns whether the script pauses at a signal. */
 bool job_script_is_held(void);
+/* Lets the script have its signals again. */
+void job_script_release(void);
 
 /* Ends a script that waits, so that none of its further lines runs. Usually ends this process too.
  */

@@ -17,7 +17,8 @@ void output_init(struct output *output, const struct viewer *viewer, int target,
 static void show(void *context, const char *text, size_t bytes)
 {
     struct output *output = context;
-    output->viewer->output(output->viewer->context, output->target, text, bytes);
+    if (!output->is_muted)
+        output->viewer->output(output->viewer->context, output->target, text, bytes);
 }
 
 static bool is_verbatim(const struct output *output)
@@ -57,7 +58,7 @@ void output_take(struct output *output, const char *bytes, size_t size)
     /* A log on a full disk must not stop the training. */
     ssize_t logged = output->log >= 0 ? write(output->log, bytes, size) : 0;
     (void)logged;
-    if (is_verbatim(output))
+    if (is_verbatim(output) && !output->is_muted)
         output->viewer->bytes(output->viewer->context, bytes, size);
     for (size_t i = 0; i < size; i++) {
         if (bytes[i] != '\n')

@@ -17,6 +17,7 @@ struct output {
     char last[256]; /* the newest line that is not empty, for messages */
     char help[256]; /* the beginning of mpirun's newest help message, which `last` leaves out */
     char lost_host[256]; /* the host whose daemon mpirun lost, or "" */
+    bool is_muted;       /* Nothing is shown. The log, `last` and `help` still get it. */
     bool has_abort;      /* The program has called MPI_Abort. */
 };
 

@@ -71,6 +71,19 @@ static int describe_to_agent(const struct job_step *step, struct error *error)
                : error_set(error, ONWARD_ERR_MEMORY, "no memory for the keepers' variables");
 }
 
+/* The record tells a later start that the task has no state. */
+static int hold_line(struct job_step *step, struct error *error)
+{
+    char folder[PATH_MAX];
+    step->is_held = true;
+    int code = file_join(folder, sizeof folder, run_of(step), JOB_STEP_FOLDER, error);
+    if (code == ONWARD_OK)
+        code = file_make_directories(folder, error);
+    return code == ONWARD_OK
+               ? step_record_save(&step->record, run_of(step), step->task->places, error)
+               : code;
+}
+
 int job_step_open(struct job_step *step, struct error *error)
 {
     const struct job_step_settings *settings = step->settings = step->task->settings->job_step;
@@ -86,9 +99,10 @@ int job_step_open(struct job_step *step, struct error *error)
     step_record_clear(record);
     for (uint32_t i = 0; i < settings->line_count; i++)
         texts_add(&record->line, "%s", settings->line[i]);
-    return record->line.count > 0 && !record->line.lacks_memory
-               ? step_recipe_open(step, error)
-               : error_set(error, ONWARD_ERR_INPUT, "the task's record: expected a command");
+    if (record->line.count == 0 || record->line.lacks_memory)
+        return error_set(error, ONWARD_ERR_INPUT, "the task's record: expected a command");
+    code = step_recipe_open(step, error);
+    return code == ONWARD_OK && settings->may_run_plainly ? hold_line(step, error) : code;
 }
 
 void job_step_close(struct job_step *step)
@@ -126,8 +140,9 @@ static int export_members(struct job_step *step, bool has_step, struct error *er
     if (getrandom(&token, sizeof token, 0) != (ssize_t)sizeof token)
         token = (unsigned long long)clock_ns();
     snprintf(step->address, sizeof step->address, "onward-rank/%016llx", token);
+    int64_t number = step->is_held ? step->task->incarnation : step->record.number;
     bool is_set = setenv(JOB_STEP_ADDRESS_VARIABLE, step->address, 1) == 0 &&
-                  export_number(JOB_STEP_NUMBER_VARIABLE, has_step ? step->record.number : 0) &&
+                  export_number(JOB_STEP_NUMBER_VARIABLE, has_step ? number : 0) &&
                   export_number("ONWARD_FIXED_RANKS", step->seat_count) &&
                   export_number("ONWARD_MIN_WORKERS", step->seat_count) &&
                   export_number("ONWARD_MAX_WORKERS", step->seat_count);
@@ -254,8 +269,9 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
         return code;
     if (!goes_on && step->start_count > 0 && lacks_state(step))
         task_warn(step->task, "no training had been found in the job step, so it begins anew");
-    if (!goes_on && (has_step = step_nodes_choose(step)))
+    if (!goes_on && (has_step = step_nodes_choose(step)) && !step->is_held)
         code = step_start_begin(step, error);
+    step->start.is_due = has_step && step->is_held;
     if (!has_step && step->task->settings->job.requeues)
         step->task->shedding = SHED_NOTHING;
     if (!has_step)
@@ -518,9 +534,23 @@ static void ask_for_early_checkpoint(struct job_step *step, double now_s)
     task_put_host_request(step->task, "checkpoint", "", "onward, since the step has one node");
 }
 
+static void release_line(struct job_step *step)
+{
+    struct error error = {.errno_value = 0};
+    const struct supervisor *supervisor = &step->task->supervisor;
+    if (!supervisor->run.progress.has_lineup || supervisor->run.outcome != OUTCOME_NONE ||
+        supervisor->stop.is_asked)
+        return;
+    step->is_held = false;
+    if (step_start_begin(step, &error) != ONWARD_OK)
+        task_fail_start(step->task, &error);
+}
+
 void job_step_look(struct job_step *step)
 {
     struct step_start *start = &step->start;
+    if (start->is_due)
+        release_line(step);
     double now_s = clock_now_s();
     if (start->launcher.pid <= 0 && !start->is_concluded &&
         recipe_run_is(&step->recipe.run, "is_finished")) {

@@ -17,7 +17,8 @@ struct job_step_settings {
     const struct site_launcher *launcher;
     char *const *line; /* the user's, from the launcher's name on */
     uint32_t line_count;
-    bool is_resumed; /* The line comes from the task's record, and is older than this job. */
+    bool is_resumed;      /* The line comes from the task's record, and is older than this job. */
+    bool may_run_plainly; /* So the line is held back until onward's own processes run. */
     const char *entry, *entry_library, *files_library;
 };
 
@@ -35,6 +36,7 @@ struct step_start {
     char folder[PATH_MAX];
     double begun_s, ended_s;
     double first_report_s; /* 0: no rank has reported */
+    bool is_due;           /* The line is held back, and begins once the members have met. */
     bool is_answered;      /* The ranks have their members. */
     bool is_declined;      /* onward saves nothing of this step, and has said so. */
     bool is_concluded;     /* The members or the supervisor know of the launcher's end. */
@@ -60,6 +62,7 @@ struct job_step {
         double first_s, asked_s;
         int64_t saved_step; /* the newest checkpoint at that request */
     } early;                /* the first checkpoints of a step on one node */
+    bool is_held; /* Nothing of the line has run, and the caller can still run it plainly. */
     int start_count;
     int exit_status; /* with which the newest step has ended by itself, or 0 */
     enum job_step_wish wish;

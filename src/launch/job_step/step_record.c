@@ -103,6 +103,15 @@ bool step_record_find_python(const char *run, char *path, size_t path_bytes)
     return *path != '\0';
 }
 
+bool step_record_lacks_ranks(const char *run)
+{
+    json_t *root = run_file_load(run, file_name);
+    const json_t *ranks = json_object_get(root, "ranks");
+    bool lacks = json_is_array(ranks) && json_array_size(ranks) == 0;
+    json_decref(root);
+    return lacks;
+}
+
 void step_record_note_launcher(struct step_record *record, pid_t pid)
 {
     char text[sizeof record->launchers] = "";

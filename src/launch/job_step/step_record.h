@@ -39,5 +39,7 @@ struct texts step_record_list_names(const struct place *place);
 /* Returns OLD=NEW for each name and address of those nodes that differs now. */
 struct texts step_record_list_renames(const struct step_record *record,
                                       const struct places *places);
+/* Returns whether the task has a record, and no start has found any ranks. */
+bool step_record_lacks_ranks(const char *run);
 
 #endif

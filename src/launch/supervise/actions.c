@@ -91,8 +91,10 @@ static void claim(struct supervision *s, bool is_again)
     if (code == ONWARD_OK || !rundir_may_recover(&error))
         code = rundir_claim(rundir, &s->task.incarnation, &error);
     if (code == ONWARD_OK) {
-        /* The members that move to their ranks are onward's own affair. */
-        if (s->job_step.wish != JOB_STEP_RESEAT || s->cause.script.wish != WISH_RESTART)
+        /* The members that move to their ranks are onward's own affair, and so are members that
+         * fail before the line has begun. */
+        if ((s->job_step.wish != JOB_STEP_RESEAT || s->cause.script.wish != WISH_RESTART) &&
+            (!s->job_step.is_held || s->cause.lost_host[0]))
             tell_relaunch(s);
         task_tell_type(&s->task, SUPERVISOR_CLAIMED);
         return;
@@ -183,6 +185,7 @@ static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnat
     if (code == ONWARD_OK)
         code = mpirun_start(mpirun, s->task.settings->rundir, s->task.settings->viewer, allotment,
                             incarnation, error);
+    mpirun_mute(mpirun, s->job_step.is_held); /* One warning will give its reason. */
     mpirun->start = s->task.starts.count;
     unsetenv("ONWARD_INCARNATION");
     return code;
@@ -231,10 +234,8 @@ static void start(struct supervision *s, bool by_standby)
         leadership_store(&s->leadership);
         leadership_send_charters(&s->leadership);
         signals_listen(&s->signals);
-    } else if (child_may_start_later(&error)) {
-        task_cut_off(&s->task, OUTCOME_UNSTARTED, error.text);
     } else {
-        task_fail(&s->task, &error);
+        task_fail_start(&s->task, &error);
     }
 }
 

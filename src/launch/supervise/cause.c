@@ -493,6 +493,28 @@ void cause_announce_saving(struct cause *cause)
     cause->monitor->losses.poison[0] = '\0';
 }
 
+/* A stop, lost hosts and another launcher say nothing against the site. */
+static void name_obstacle(const struct cause *cause)
+{
+    struct task *task = cause->task;
+    struct supervise_result *result = task->result;
+    struct words words = words_start(result->obstacle, sizeof result->obstacle);
+    const struct mpirun *mpirun = cause->monitor->mpirun;
+    const char *last =
+        *mpirun_last_line(mpirun) ? mpirun_last_line(mpirun) : mpirun->error_output.help;
+    if (task->supervisor.stop.is_asked || task->error.code == ONWARD_ERR_FENCED ||
+        !strcmp(result->state, "stopped") ||
+        (result->exit_code == EXIT_TOO_FEW && task->supervisor.starts > 0))
+        return;
+    if (task->supervisor.ending == ENDING_REFUSED || task->supervisor.ending == ENDING_TOO_FEW)
+        places_reasons(task->places, result->obstacle, sizeof result->obstacle);
+    else if (task->error.code != ONWARD_OK)
+        words_add(&words, "%s", task->error.text);
+    else
+        words_add(&words, "onward's own processes do not start: %s%s%s", cause->text,
+                  *last ? ": " : "", last);
+}
+
 void cause_end_task(struct cause *cause)
 {
     enum task_ending ending = cause->task->supervisor.ending;
@@ -503,4 +525,6 @@ void cause_end_task(struct cause *cause)
         conclude(cause, ending);
     if (*cause->task->result->state && (is_worded || !is_the_controllers))
         record_end(cause);
+    if (cause->job_step->is_held)
+        name_obstacle(cause);
 }

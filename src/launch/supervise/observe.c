@@ -430,6 +430,7 @@ static void look_at_incarnation(struct supervision *s)
         requests_look_for_early_stop(&s->requests);
         look_for_failure(s, is_gone, lingers);
         job_step_look(&s->job_step);
+        mpirun_mute(&s->mpirun, s->job_step.is_held);
     }
     tell_progress(s);
     if (is_gone)

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/keeper_call.h"
+#include "base/say.h"
 #include "host/leftovers.h"
 #include "host/programs/health_check.h"
 #include "host/programs/programs.h"
@@ -213,6 +214,9 @@ int supervise(const struct supervise_settings *settings, struct supervise_result
     mpirun_init(&s->mpirun);
     mpirun_init(&s->standby);
     int code = open_parts(s, error);
+    if (code != ONWARD_OK && onward_exit_code(code) != EXIT_USAGE && settings->job_step &&
+        settings->job_step->may_run_plainly)
+        snprintf(result->obstacle, sizeof result->obstacle, "%.500s", error->text);
     for (bool has_ticked = false;
          code == ONWARD_OK && s->task.supervisor.state != TASK_ENDED && !s->leadership.has_left;
          has_ticked = true) {

@@ -55,6 +55,11 @@ int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, const struc
     return code;
 }
 
+void mpirun_mute(struct mpirun *mpirun, bool is_muted)
+{
+    mpirun->output.is_muted = mpirun->error_output.is_muted = is_muted;
+}
+
 void mpirun_pump(struct mpirun *mpirun)
 {
     output_pump(&mpirun->output, &mpirun->child.output);

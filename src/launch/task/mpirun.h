@@ -28,6 +28,8 @@ int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, const struc
 
 /* Forwards mpirun's output. Never blocks. */
 void mpirun_pump(struct mpirun *mpirun);
+/* Keeps its output from the user, but not from the log. */
+void mpirun_mute(struct mpirun *mpirun, bool is_muted);
 /* Kills mpirun and all that it started on this host, but spares the standby. Returns false if a
  * process is left. */
 bool mpirun_kill(struct mpirun *mpirun, pid_t standby);

@@ -66,6 +66,7 @@ struct supervise_result {
     char state[16];           /* "complete", "stopped" or "failed" */
     char text[512];           /* the reason, if the task is not complete */
     char told[512];           /* the same for the user of fixed ranks, or "" if `text` will do */
+    char obstacle[512];       /* why a line that was held back has never begun, or "" */
     struct run_status status; /* the task's last status */
     int64_t incarnation;      /* the last incarnation */
     int signal;               /* the signal that asked for a stop, or 0 */

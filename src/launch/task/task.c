@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "base/process/child.h"
 #include "launch/follow/rank_words.h"
 #include "launch/task/notify.h"
 
@@ -29,6 +30,14 @@ void task_fail(struct task *task, const struct error *error)
     if (task->error.code == ONWARD_OK)
         task->error = *error;
     task_tell_type(task, SUPERVISOR_ERROR);
+}
+
+void task_fail_start(struct task *task, const struct error *error)
+{
+    if (child_may_start_later(error))
+        task_cut_off(task, OUTCOME_UNSTARTED, error->text);
+    else
+        task_fail(task, error);
 }
 
 uint32_t task_host_index(const struct task *task, const struct place *place)

@@ -40,6 +40,8 @@ void task_tell_outcome(struct task *task, enum outcome outcome);
 void task_cut_off(struct task *task, enum outcome outcome, const char *reason);
 /* Ends the task with this error, unless an earlier one does. */
 void task_fail(struct task *task, const struct error *error);
+/* The same for a process that has not started, unless another incarnation may succeed. */
+void task_fail_start(struct task *task, const struct error *error);
 
 /* The supervisor's record of a place. */
 const struct supervised_host *task_host(const struct task *task, const struct place *place);

@@ -71,9 +71,11 @@ int file_system_check(const char *directory, struct error *error)
     if (!lack ||
         (problem != EPERM && problem != ENOSYS && problem != EOPNOTSUPP && problem != EINVAL))
         return ONWARD_OK;
-    return error_set(
-        error, ONWARD_ERR_INPUT,
-        "%s: this file system cannot %s; expected a --dir on one that can, such as NFS, "
-        "Lustre or a local disk",
-        directory, lack);
+    error_set(error, ONWARD_ERR_INPUT,
+              "%s: this file system cannot %s; expected a --dir on one that can, such as NFS, "
+              "Lustre or a local disk",
+              directory, lack);
+    if (error)
+        error->errno_value = problem;
+    return ONWARD_ERR_INPUT;
 }

@@ -323,6 +323,14 @@ int rundir_open_owned(const char *base, const char *task, const struct task_reco
     return open_task(base, task, record, true, rundir, error);
 }
 
+void rundir_forget_events(const struct rundir *rundir)
+{
+    char name[PATH_MAX];
+    if (rundir && rundir->made &&
+        file_join(name, sizeof name, rundir->path, "events.jsonl", NULL) == ONWARD_OK)
+        unlink(name); /* If that fails, the directory stays. */
+}
+
 void rundir_discard(struct rundir *rundir)
 {
     char name[PATH_MAX];

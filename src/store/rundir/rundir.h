@@ -108,6 +108,8 @@ int rundir_open_owned(const char *base, const char *task, const struct task_reco
 /* Undoes a refused start: removes the run directory if this handle created it and no event was
  * logged. Only rundir_close may follow. NULL is allowed. */
 void rundir_discard(struct rundir *rundir);
+/* Lets rundir_discard undo a start that has logged events, too. NULL is allowed. */
+void rundir_forget_events(const struct rundir *rundir);
 void rundir_close(struct rundir *rundir); /* drops the ownership too; NULL is allowed */
 
 /* Whether a run directory of any task is at path. */
