@@ -140,7 +140,8 @@ enum batch_preemption slurm_find_preemption(void)
 
 /* ---- options that the record lacks ---- */
 
-/* Returns sbatch's own options as a directive. Before 26.05 only the accounting has them. */
+/* Returns sbatch's own options as a directive. Before 26.05 only the accounting has them, and
+ * it may learn of the job only some seconds after its start. */
 static const char *find_submit_line(void)
 {
     static char text[PATH_MAX + 16];
@@ -153,7 +154,8 @@ static const char *find_submit_line(void)
         ask((const char *[]){"sacct", "-nPX", "-o", "SubmitLine", "-j", slurm_job_name(), NULL},
             &result))
         line = result.output;
-    snprintf(text, sizeof text, "#SBATCH %.4000s", line);
+    if (*line && *line != '\n')
+        snprintf(text, sizeof text, "#SBATCH %.4000s", line);
     char *arguments = strstr(text, file ? file + 1 : "--wrap");
     if (arguments)
         *arguments = '\0';
@@ -184,7 +186,9 @@ static double asked_limit_s;
 
 double slurm_asked_limit_s(void)
 {
-    return asked_limit_s;
+    const char *value =
+        asked_limit_s > 0 ? find_job_option("--time", "-t", "SBATCH_TIMELIMIT") : NULL;
+    return asked_limit_s = fmax(asked_limit_s, value ? end_time_parse_limit_s(value) : 0);
 }
 
 /* Call this after show_job. */
@@ -193,8 +197,8 @@ static void note_asked_limit(void)
     double limit_s = end_time_parse_limit_s(read_field("TimeLimit", " \n"));
     if (!*read_field("TimeMin", " \n") || limit_s == 0)
         return;
-    const char *value = find_job_option("--time", "-t", "SBATCH_TIMELIMIT");
-    asked_limit_s = fmax(limit_s, value ? end_time_parse_limit_s(value) : 0);
+    asked_limit_s = limit_s;
+    slurm_asked_limit_s(); /* A stop may have little time for that question. */
 }
 
 /* The owner may raise the limit of a job that waits, as far as its partition allows. A preempted
