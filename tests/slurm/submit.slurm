@@ -18,7 +18,7 @@ refused() { # WHY ARGUMENT...
 }
 refused 'expected -- and what to run' -N 2
 refused 'expected torchrun, mpirun, train, run, farm, gang or resume behind --' -N 2 -- fly
-refused 'sbatch: ' -N 99 -- run true
+refused 'sbatch: ' -p nowhere -- run true
 [ -z "$(at_login squeue -h)" ] || fail "something was submitted"
 
 onward_at_login submit --print -N 3 --comment "'two words'" -- run --task printed "'a b'" >"$work/printed"
