@@ -25,12 +25,14 @@ try() (
 try off ONWARD_OFF=1
 try mpirun ONWARD_MPIRUN=$work/refuses
 try keepers ONWARD_SRUN_OPTIONS=--no-such-option
+cp '$builddir/onward-keeper' /tmp/keeper
+try installed ONWARD_KEEPER=/tmp/keeper
 try directory ONWARD_DIR=/proc/runs
 try local ONWARD_DIR=/tmp/runs
 END
 job_ends 300 "$job" COMPLETED 0:0
 sed -i '/a later start of the job may not find/d' directory.log # The job's book lies in that directory too.
-for case in off mpirun keepers directory local; do
+for case in off mpirun keepers installed directory local; do
     [ "$(cat $case.status)" = 7 ] || fail "$case: status $(cat $case.status), expected srun's"
     for rank in 0 1; do diff $case.expected.$rank $case.got.$rank || fail "$case: rank $rank ran differently"; done
     [ $case = off ] || [ "$(grep -c 'warning: srun runs without onward' $case.log)" = 1 ] || fail "$case: no warning"

@@ -167,6 +167,11 @@ void link_send(struct link *link, json_t *message)
     link->unsent = message;
 }
 
+bool link_lacks_keeper(const struct link *link)
+{
+    return link->agent.ended && child_exit_code(link->agent.status) == NOT_EXECUTED;
+}
+
 void link_explain(struct link *link, struct place *place)
 {
     char *line = link->last_line;
@@ -176,8 +181,7 @@ void link_explain(struct link *link, struct place *place)
         json_decref(other);
     line[strcspn(line, "\r")] = '\0';
     place->is_unknown = strstr(line, unresolved) && !strstr(line, for_now);
-    if (link->agent.ended && WIFEXITED(link->agent.status) &&
-        WEXITSTATUS(link->agent.status) == NOT_EXECUTED)
+    if (link_lacks_keeper(link))
         places_refuse(place, "%s: expected onward to be installed there as it is here",
                       *line ? line : "onward-keeper was not found");
     else if (link->agent.ended && WIFSIGNALED(link->agent.status) && !link->has_spoken && !*line)

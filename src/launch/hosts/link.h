@@ -47,6 +47,8 @@ void link_send(struct link *link, json_t *message);
 
 /* Sets the place's reason from the last words of a link that has closed. */
 void link_explain(struct link *link, struct place *place);
+/* Returns whether the agent has reached the host, and found no keeper to execute. */
+bool link_lacks_keeper(const struct link *link);
 
 /* After link_explain: returns whether the keeper or its agent was killed, rather than refused. */
 bool link_was_killed(struct link *link);

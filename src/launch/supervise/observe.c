@@ -60,9 +60,12 @@ static void note_failure(void *context, uint32_t host)
     struct supervision *s = context;
     const struct place *place = &s->task.places->list[host];
     struct error error;
+    const struct link *link = s->task.keepers.links[host];
+    bool lacks_onward = s->job_step.is_held && link && link_lacks_keeper(link);
     tell_of_host(s, SUPERVISOR_HOST_FAILED, host);
-    /* The host would not see the run directory for the rest of the job. */
-    if (place->is_blind && batch_now() && s->task.supervisor.state == TASK_REACHING) {
+    /* The host would not see the run directory, or onward, for the rest of the job. */
+    if ((place->is_blind || lacks_onward) && batch_now() &&
+        s->task.supervisor.state == TASK_REACHING) {
         error_set(&error, ONWARD_ERR_INPUT, "%s", place->reason);
         task_fail(&s->task, &error);
     }
