@@ -11,9 +11,11 @@ lose_n1() {
     replace n1
 }
 
+# The second line needs the first one's cores, which an older Slurm never frees.
 outlives() {
     submit "$1" -N 3 --ntasks-per-node=1 -c 2 <<END
-onward srun --task $1 --exclusive -N 2 -n 2 ./count $1
+onward srun --task $1 --exclusive -N 2 -n 2 ./count $1 &&
+    onward srun -N 2 -n 2 true
 END
     counts_on "$1"
     lose_n1

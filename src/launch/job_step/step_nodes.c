@@ -2,7 +2,9 @@
 #include "launch/job_step/step_nodes.h"
 
 #include <string.h>
+#include <unistd.h>
 
+#include "launch/batch/job_script.h"
 #include "launch/job_step/line_options.h"
 #include "launch/job_step/step_environment.h"
 #include "launch/job_step/step_start.h"
@@ -132,11 +134,30 @@ static bool shrink(struct job_step *step)
     return true;
 }
 
+/* A line without a size of its own means all nodes that the job began with. Some releases of Slurm
+ * would run it on fewer. */
+static bool needs_whole_job(const struct job_step *step)
+{
+    static const enum option_role sizes[] = {OPTION_NODES, OPTION_NODE_COUNT, OPTION_TASK_COUNT,
+                                             OPTION_PLACES};
+    const struct batch_system *batch = batch_now();
+    struct hosts left = {.list = NULL};
+    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
+        if (line_options_find(step->settings->launcher, &step->record.line, NULL, sizes[i]))
+            return false;
+    bool has_shrunk = step->task->settings->job.requeues && batch && batch->remaining_hosts &&
+                      batch->remaining_hosts(&left, NULL) == ONWARD_OK &&
+                      left.count < step->task->places->count;
+    hosts_clear(&left);
+    return has_shrunk;
+}
+
 /* A job script's first start leaves the choice to the launcher, as without onward.
  *
  * A step that has lost a node keeps its resources for a minute or more. An overlapping step need
  * not wait for that, but it takes the first cores and GPUs, and keeps no other step off them. So
- * only a line that is alone in its job overlaps. */
+ * only a line that is alone in its job overlaps. Slurm 23.02 and older never free the cores of a
+ * step that has run while the job lost a node, so every later start of such a line overlaps too. */
 bool step_nodes_choose(struct job_step *step)
 {
     const struct places *places = step->task->places;
@@ -159,9 +180,11 @@ bool step_nodes_choose(struct job_step *step)
         batch->list_steps(places, step->record.launchers, &steps);
     if (steps.has_own && steps.has_others && layout->node_count > 1)
         step->task->shedding = SHED_TO_RESTART;
-    step->nodes.overlaps = steps.has_own && !steps.has_others;
+    bool is_only_line = job_script_has_one_line() || job_script_pid() == getpid();
+    step->nodes.overlaps =
+        !steps.has_others && (steps.has_own || (!are_all_usable && is_only_line));
     if (layout->node_count == 0)
-        return are_all_usable || step->start_count == 0;
+        return are_all_usable || (step->start_count == 0 && !needs_whole_job(step));
     bar_doubted(step);
     regain_full_size(&step->record);
     return (takes_spares || are_all_usable) &&
