@@ -19,6 +19,7 @@ slurm_quick_tests = \
 	tests/slurm/node_loss.slurm \
 	tests/slurm/srun_block.slurm \
 	tests/slurm/last_lines.slurm \
+	tests/slurm/plain_run.slurm \
 	tests/slurm/torchrun.slurm \
 	tests/slurm/unhealthy.slurm \
 	tests/slurm/drain.slurm \
@@ -50,6 +51,7 @@ slurm_tests = \
 	tests/slurm/lent_launcher.slurm \
 	tests/slurm/site.slurm \
 	tests/slurm/site_limits.slurm \
+	tests/slurm/private_nodes.slurm \
 	tests/slurm/join.slurm \
 	tests/slurm/give_back.slurm \
 	tests/slurm/gpus.slurm \
@@ -57,7 +59,7 @@ slurm_tests = \
 	tests/slurm/resident.slurm \
 	tests/slurm/step_options.slurm \
 	tests/slurm/many_nodes.slurm
-EXTRA_DIST += tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh
+EXTRA_DIST += tests/slurm/unpack tests/slurm/srun.sh tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh
 EXTRA_DIST += tests/slurm/recipe_inputs
 EXTRA_DIST += tests/slurm/generated/cluster.py tests/slurm/generated/compare.py tests/slurm/generated/compose.py
 EXTRA_DIST += tests/slurm/generated/run.py tests/slurm/generated/work.c tests/slurm/generated/work.py

@@ -107,13 +107,15 @@ static const char *read_field(const char *key, const char *ends)
     return is_one_of(value, unset) ? "" : value;
 }
 
-/* Slurm requeues a job that ends in its grace time. It remembers that through any other requeue,
- * and holds a job that has ended so MaxBatchRequeue times. */
+/* Since 24.05 Slurm requeues a job that ends in its grace time. It remembers that through any other
+ * requeue, and holds a job that has ended so MaxBatchRequeue times, or once with
+ * --requeue=expedite. */
 enum batch_preemption slurm_find_preemption(void)
 {
     static const char script[] =
         "value() { sed -n \"s/.*\\<$1 *= *\\([^ ]*\\).*/\\1/p\"; }\n"
         "config=$(scontrol show config)\n"
+        "case $(echo \"$config\" | value SLURM_VERSION) in 1?.* | 2[0-3].*) exit 1 ;; esac\n"
         "case $(echo \"$config\" | value PreemptType) in\n"
         "*qos) mode=$(sacctmgr -nP show qos \"name=$2\" format=preemptmode) || exit ;;\n"
         "*) mode=$(scontrol show partition \"$1\" | value PreemptMode) ;;\n"
@@ -126,18 +128,20 @@ enum batch_preemption slurm_find_preemption(void)
                    (const char *const[]){"RUNNING", "SIGNALING", NULL}) ||
         *read_field("Requeue", " \n") != '1')
         return PREEMPTION_NONE;
+    bool is_held_then = *read_field("ExpeditedRequeue", " \n") != '\0';
     long ends = atol(read_field("BatchFlag", " \n")); /* This counts from 1. */
     snprintf(partition, sizeof partition, "%.255s", read_field("Partition", " \n"));
     snprintf(quality, sizeof quality, "%.255s", read_field("QOS", " \n"));
     if (!ask((const char *[]){"sh", "-c", script, "sh", partition, quality, NULL}, &result))
         return PREEMPTION_NONE;
-    long most = *result.output ? atol(result.output) : 5; /* Before 23.02 that was fixed. */
-    return ends + 1 < most ? PREEMPTION_REQUEUES : PREEMPTION_IS_REMEMBERED;
+    long most = atol(result.output);
+    return ends + 1 < most && !is_held_then ? PREEMPTION_REQUEUES : PREEMPTION_IS_REMEMBERED;
 }
 
 /* ---- options that the record lacks ---- */
 
-/* Returns sbatch's own options as a directive. Before 26.05 only the accounting has them. */
+/* Returns sbatch's own options as a directive. Before 26.05 only the accounting has them, and
+ * it may learn of the job only some seconds after its start. */
 static const char *find_submit_line(void)
 {
     static char text[PATH_MAX + 16];
@@ -150,7 +154,8 @@ static const char *find_submit_line(void)
         ask((const char *[]){"sacct", "-nPX", "-o", "SubmitLine", "-j", slurm_job_name(), NULL},
             &result))
         line = result.output;
-    snprintf(text, sizeof text, "#SBATCH %.4000s", line);
+    if (*line && *line != '\n')
+        snprintf(text, sizeof text, "#SBATCH %.4000s", line);
     char *arguments = strstr(text, file ? file + 1 : "--wrap");
     if (arguments)
         *arguments = '\0';
@@ -181,7 +186,9 @@ static double asked_limit_s;
 
 double slurm_asked_limit_s(void)
 {
-    return asked_limit_s;
+    const char *value =
+        asked_limit_s > 0 ? find_job_option("--time", "-t", "SBATCH_TIMELIMIT") : NULL;
+    return asked_limit_s = fmax(asked_limit_s, value ? end_time_parse_limit_s(value) : 0);
 }
 
 /* Call this after show_job. */
@@ -190,8 +197,8 @@ static void note_asked_limit(void)
     double limit_s = end_time_parse_limit_s(read_field("TimeLimit", " \n"));
     if (!*read_field("TimeMin", " \n") || limit_s == 0)
         return;
-    const char *value = find_job_option("--time", "-t", "SBATCH_TIMELIMIT");
-    asked_limit_s = fmax(limit_s, value ? end_time_parse_limit_s(value) : 0);
+    asked_limit_s = limit_s;
+    slurm_asked_limit_s(); /* A stop may have little time for that question. */
 }
 
 /* The owner may raise the limit of a job that waits, as far as its partition allows. A preempted
