@@ -27,7 +27,7 @@ END
 
     # The trainers need a newer PyTorch under --ranks.
     [ "$stack" != python3.9-oldest ] || continue
-    submit "$stack-ranks" -N 1 -c 2 <<END
+    submit "$stack-ranks" -N 1 --ntasks-per-node=2 <<END
 export PYTHONPATH='$(cd "$srcdir/python" && pwd)' PYTHONDONTWRITEBYTECODE=1 OMP_NUM_THREADS=1 HF_HUB_OFFLINE=1 ONWARD_LIBRARY='$builddir/.libs/libonward.so.0'
 cd '$outputs' && onward run --task $stack-ranks -n 2 --ranks 2 --replace none --inject kill:worker=1@step=18 '$python' '$program' +result=ranks.json
 END
