@@ -13,6 +13,7 @@ import sys
 import tempfile
 import threading
 import time
+import weakref
 
 import h5py
 import torch
@@ -101,6 +102,19 @@ def own_errors():
             caught.append(type(error).__name__)
     tick()
     return caught
+
+
+def argument_of_a_generator():
+    def halves(x):
+        yield from x.split(2)
+
+    def train_on(x):
+        for half in halves(x):
+            train_step(model, optimizer, half.clone())
+        return weakref.ref(x)
+
+    model, optimizer = begin()
+    return train_on(torch.randn(8, 4))() is None
 
 
 def stored_in_a_class():

@@ -137,8 +137,9 @@ def test_script_gets_its_own_errors(task):
     assert "TimeoutError" not in str(expected) and "TimeoutError" in str(made.start(ALARM="1").result)
 
 
-def test_replaced_builtins_do_not_become_methods(task):
-    made = task("shapes_hooks.stored_in_a_class")
+@pytest.mark.parametrize("shape", ["stored_in_a_class", "argument_of_a_generator"])
+def test_hooks_do_not_change_what_the_script_sees(task, shape):
+    made = task(f"shapes_hooks.{shape}")
     assert made.start().result == made.run_plain(), made.text("work.err")
 
 

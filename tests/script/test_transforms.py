@@ -3,10 +3,17 @@ import pytest
 from test_shapes import begun, comes_back
 
 
-@pytest.mark.parametrize("shape", ["meta_learning", "functional", "forward_mode", "pulled_back",
+@pytest.mark.parametrize("shape", ["meta_learning", "functional", "forward_mode",
                                    "clipped_for_each_sample", "ensemble"])
 def test_comes_back(task, shape):
     comes_back(task, f"shapes_transforms.{shape}")
+
+
+def test_function_that_outlives_its_transform_is_named(task):
+    made, expected, first = begun(task, "shapes_transforms.pulled_back")
+    assert [each.startswith("pull_back changes") for each in first.warnings] == [True]
+    again = made.start(10)
+    assert (again.difference, again.result.get("value")) == (None, expected["value"]), made.text("work.err")
 
 
 def test_inner_loop_of_a_transform_has_no_steps(task):

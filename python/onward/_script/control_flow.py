@@ -44,7 +44,7 @@ class ControlFlow:
         self._offsets = [each.offset for each in instructions]
         self._successors: Edges = collections.defaultdict(list)
         self._predecessors: Edges = collections.defaultdict(list)
-        self._entrances: Dict[int, int] = {}  # for the top of each `for`, the instruction that begins the loop
+        self._entrances: Dict[int, int] = {}  # for the top of each `for`, the instruction before the loop
         waits = {each.offset for each in instructions if each.opname == "SEND"}
         entrance = 0
         for each, following in zip(instructions, [*self._offsets[1:], None]):

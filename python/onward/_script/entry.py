@@ -91,7 +91,7 @@ def _enter_job_step(words: List[str], run_as_it_is: Callable[[], None]) -> job_s
     """Returns only in a process that may train."""
     try:
         process = job_step.Process(words)
-    except (OSError, ValueError) as error:
+    except Exception as error:
         print(f"onward: warning: nothing of {words[words[0] == '-m']} can be saved: {error}", file=sys.stderr)
         run_as_it_is()
         raise

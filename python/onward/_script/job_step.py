@@ -16,9 +16,8 @@ import sys
 import time
 from typing import Any, Callable, ContextManager, Dict, List, NoReturn, Optional
 
-from .._ranks.imports import after_import
 from .._runtime import step_ranks, wire
-from . import files, member
+from . import files, guard, member
 
 OPTION = "--job-step"
 _PARENT, _PROCESS = "ONWARD_PARENT", "ONWARD_PROCESS"
@@ -134,27 +133,23 @@ class StepMember(member.Member):
             raise SystemExit(f"onward: rank {process.known_rank} cannot reach onward on "
                              f"{socket.gethostname()}: expected a container that shares the host's network")
         process.show_to_children(self.is_connected)
-        after_import("multiprocessing.popen_spawn_posix", self._hook_spawn)
-        after_import("subprocess", self._hook_commands)
+        guard.SAVING.after_import("multiprocessing.popen_spawn_posix", self._hook_spawn)
+        guard.OUTPUT.after_import("subprocess", self._hook_commands)
         atexit.register(self._exit)
 
     def _hook_commands(self, module: Any) -> None:
         """A Python that a repeated setup starts may be a rank, which would stay muted for ever."""
-        plain = module.Popen._execute_child
-
-        def execute_child(popen: Any, words: Any, *arguments: Any, **options: Any) -> None:
+        def execute_child(plain: Any, popen: Any, words: Any, *arguments: Any, **options: Any) -> None:
             is_python = isinstance(words, (list, tuple)) and words and \
                 os.path.basename(os.fsdecode(words[0])).startswith("python")
             with self.output_shown() if is_python else contextlib.nullcontext():
                 plain(popen, words, *arguments, **options)
 
-        module.Popen._execute_child = execute_child
+        guard.OUTPUT.replace(module.Popen, "_execute_child", execute_child)
 
     def _hook_spawn(self, module: Any) -> None:
         """Loading processes are daemons. Any other process may be a rank, and is known by its number."""
-        plain = module.Popen._launch
-
-        def launch(popen: Any, child: Any) -> None:
+        def launch(plain: Any, popen: Any, child: Any) -> None:
             if child.daemon or os.getpid() != self._pid:
                 return plain(popen, child)
             self.before_spawn()
@@ -165,7 +160,7 @@ class StepMember(member.Member):
             finally:
                 del os.environ[_PROCESS]
 
-        module.Popen._launch = launch
+        guard.SAVING.replace(module.Popen, "_launch", launch)
 
     def _report(self, rank: int, ranks: int) -> bool:
         process, self._has_reported = self._process, True

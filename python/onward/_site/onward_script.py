@@ -45,6 +45,13 @@ if __name__ == "__main__":
     # That folder is in sys.path for this import alone, so the script sees none of its other packages.
     _of_pip = glob.glob(os.path.join(glob.escape(_here), "..", "..", "..", "lib*", "python*", "*-packages"))
     sys.path[:] = _places[:1] + _given + _of_pip
-    from onward._script import entry
+    try:
+        from onward._script import entry
+    except Exception as _error:
+        if sys.argv[1:2] != ["--job-step"]:
+            raise
+        sys.stderr.write("onward: warning: nothing is saved, since onward cannot be imported in %s: %r\n"
+                         % (sys.executable, _error))
+        _run_as_it_is()
     sys.path[:] = _given + [os.path.normpath(each) for each in _places[:1] if each not in _given]
     entry.main(sys.argv[1:], _run_as_it_is)

@@ -279,9 +279,10 @@ def is_transform(frame: Any) -> bool:
 def copy_mean(number: Any) -> Any:
     """Copies a tensor with one element out of the transforms of torch.func. vmap has one for each sample."""
     core: Any = torch._C
-    if not core._are_functorch_transforms_active() and not core._functorch.is_functorch_wrapped_tensor(number):
+    is_wrapped = core._functorch.is_functorch_wrapped_tensor
+    if not core._are_functorch_transforms_active() and not is_wrapped(number):
         return number.detach().clone()
-    while core._functorch.is_functorch_wrapped_tensor(number):
+    while is_wrapped(number):
         number = core._functorch.get_unwrapped(number)
     with core._DisableFuncTorch():
         return number.detach().mean()

@@ -113,6 +113,8 @@ class Iterators:
         record = self._find(iterator)
         if not record:
             record = self._add(iterator, _call_of(iterator))
+            if record.origin:  # The arguments of a generator's call must not outlive that generator.
+                weakref.finalize(iterator, setattr, record, "origin", None).atexit = False
             record.feeds = [self._record(each) for each in feeds_of(iterator)]
         return record
 
