@@ -27,6 +27,8 @@ history, by_name, counter, mean = [], collections.defaultdict(list), itertools.c
 mode, _best, _ready, _next_id, _lazy, plugins, own = "easy", 0.0, 0, 0, None, [], random.Random(1)
 class Meter:
     total = 0
+    monitor = type("TMonitor", (), {"__module__": "tqdm._monitor"})()
+    monitor.woken = 0.0
 def set_mode(new):
     global mode
     mode = new
@@ -74,6 +76,7 @@ RIGHT = {
     "generator of numba": ("import numba; numba.njit(lambda: numpy.random.seed(1))(); "
                            "draw = numba.njit(lambda: numpy.random.randn())", "seen.append(draw())", "0"),
     "lazy setup": ("import library", "if step > 2: library.prepare()", "0"),
+    "monitor of a progress bar": ("import library", "library.Meter.monitor.woken += 1", "0"),
     "later board": ("import torch.utils.tensorboard as board", "if step == 3: board.SummaryWriter().close()",
                     "0"),
     "seed in each step": ("import in_c", "in_c.set_seed(step); seen.append(in_c.noise())", "0"),

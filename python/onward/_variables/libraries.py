@@ -25,11 +25,12 @@ _DEEPEST, _MOST_ITEMS, _MOST_BYTES = 3, 64, 4096
 _CODE = frozenset((bytes, FunctionType, BuiltinFunctionType, ModuleType, property, classmethod, staticmethod))
 _DULL = frozenset((*_CODE, type(None), bool, str, type))
 _TABLES = (dict, list, collections.defaultdict, collections.OrderedDict, collections.Counter)
-# settings.py and the script's room have the state of the first. The others only report, compile or connect.
-_KNOWN = frozenset("""torch numpy onward matplotlib numba
+# These libraries only report, compile or connect. So do their objects, also in another library's globals.
+_STATELESS = frozenset("""
     tensorboard tensorboardX wandb mlflow comet_ml clearml neptune aim swanlab sentry_sdk tqdm rich loguru
     absl psutil pynvml triton llvmlite sympy pyparsing fsspec urllib3 grpc filelock joblib sqlalchemy alembic
     """.split())
+_KNOWN = _STATELESS | {"torch", "numpy", "onward", "matplotlib", "numba"}  # Other files have their state.
 # These words in a name stand for a cache, a clock, a message, or a number that only has to be unique.
 _OF_PROCESS = re.compile(r"cache|profil|warn|(?<![a-z])(u?id|pid|time|timer|timestamp)s?(?![a-z])"
                          r"|__count|creation_|instance", re.IGNORECASE)
@@ -53,7 +54,8 @@ def _contents(value: Any) -> Any:
     """Returns the items or the fields of an object, as the object itself holds them."""
     if type(value) in _TABLES:
         return value if len(value) <= _MOST_ITEMS else ()
-    is_plain = kind_of(type(value)) is Kind.OBJECT and not callable(value)
+    is_plain = kind_of(type(value)) is Kind.OBJECT and not callable(value) \
+        and str(type(value).__module__).partition(".")[0] not in _STATELESS
     return fields.own_dictionary(value) if is_plain else ()
 
 
