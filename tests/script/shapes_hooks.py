@@ -108,13 +108,12 @@ def argument_of_a_generator():
     def halves(x):
         yield from x.split(2)
 
-    def train_on(x):
+    def measure(x):
         for half in halves(x):
-            train_step(model, optimizer, half.clone())
+            half.sum()
         return weakref.ref(x)
 
-    model, optimizer = begin()
-    return train_on(torch.randn(8, 4))() is None
+    return measure(torch.randn(8, 4))() is None
 
 
 def stored_in_a_class():

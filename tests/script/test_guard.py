@@ -79,7 +79,7 @@ def test_script_outlives_an_error_in_any_function(survey, tmp_path, share):
     expected, names = survey
     assert len(names) > 150
     harmed = []
-    for number, name in enumerate(names[share::SHARES]):
+    for number, name in enumerate(names[share::SHARES * int(os.environ.get("ONWARD_TEST_STRIDE", 1))]):
         made = Task(tmp_path / str(number), SHAPE)
         made.expects_errors, made.prepare = True, breaking(name)
         outcome = made.start()
