@@ -27,11 +27,12 @@ hash=${hash%% *}
 export LAB_NAME=ow$((hash % 100000000)) LAB_SHARE="$srcdir:$builddir" LAB_LIFE_S=3000 LAB_CONNECT_S=5
 work=$builddir/lab-work/$(basename "$0") # so that none is how another one begins: it is how processes are found
 export ONWARD_DIR="$work" TRIAL_END_HELD="$work/end-held"
+# shellcheck source=tests/mpi/lib/await.sh
+. "$srcdir/tests/mpi/lib/await.sh"
 # shellcheck source=tests/mpi/lib/json.sh
 . "$srcdir/tests/mpi/lib/json.sh"
 # shellcheck source=tests/mpi/lib/rank_words.sh
 . "$srcdir/tests/mpi/lib/rank_words.sh"
-machine_cores=$(nproc --all)
 backgrounds=
 said=
 
@@ -157,10 +158,6 @@ start_mpirun() {
         -x ONWARD_TASK -x ONWARD_DIR -x ONWARD_INJECT -x ONWARD_IF_CHANGED=go-on "$trial" "$@"
 }
 
-# Between these two, `trial' crawls through its last steps, so that a slow scenario still finds the task running.
-hold_end() { : >"$TRIAL_END_HELD"; }
-release_end() { rm -f "$TRIAL_END_HELD"; }
-
 # ended PID: what in_background started is over; its exit status is in $status then
 ended() { ! kill -0 "$1" 2>/dev/null || grep -q '^State:.Z' "/proc/$1/status" 2>/dev/null; }
 await_end() { # SECONDS PID
@@ -170,17 +167,6 @@ await_end() { # SECONDS PID
     wait "$2" || status=$?
 }
 
-# await SECONDS COMMAND...: until it succeeds. The bound grows with the load on the machine.
-await() {
-    await_begun_ms=$(now_ms) await_ms=$(($1 * 1000)) await_looks=0
-    shift
-    until "$@" 2>/dev/null; do
-        IFS=. read -r machine_load _ </proc/loadavg
-        [ "$(now_ms)" -lt $((await_begun_ms + await_ms * (1 + machine_load / machine_cores / 2))) ] || fail "waited in vain for: $*"
-        await_looks=$((await_looks + 1))
-        sleep 0.$((await_looks < 50 ? 1 : 4)) # A look starts several processes, which would slow a long wait down.
-    done
-}
 now_ms() { date +%s%3N; }
 
 # ---- what the run directory says -------------------------------------------------------------

@@ -27,6 +27,7 @@ EXTRA_DIST += \
 	tests/allowed-skips \
 	tests/mpi/README.md \
 	tests/mpi/lib/as_mpirun.sh \
+	tests/mpi/lib/await.sh \
 	tests/mpi/lib/copies.sh \
 	tests/mpi/lib/farm.sh \
 	tests/mpi/lib/json.sh \

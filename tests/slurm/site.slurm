@@ -15,7 +15,7 @@ is_accounted() { [ "$(as_user sacct -nPXD -j "$1" -o User,QOS,State | xargs)" = 
 on n0 touch /tmp/of-node /dev/shm/of-node
 submit confined -w n0 -c 1 --gpus=1 <<END
 echo "user \$(id -un)"
-echo "cores \$(taskset -c 0-$((machine_cores - 1)) nproc)"
+echo "cores \$(taskset -c 0-$(($(nproc --all) - 1)) nproc)"
 echo "GPUs denied \$(cat '$SLURM_LAB'/etc/gpu? 2>&1 | grep -c 'not permitted')"
 touch /tmp/of-job /dev/shm/of-job
 echo files \$(srun sh -c 'ls /tmp/of-* /dev/shm/of-*')

@@ -8,6 +8,8 @@ name=$(basename "$0" .mpi)
 folder=$(cd "$(dirname "$0")" && pwd)
 command -v mpirun >/dev/null || { echo "no mpirun here"; exit 77; }
 grep -q '^# any Open MPI:' "$0" || mpirun --version | grep -q 'Open MPI) [5-9]' || { echo "Open MPI 5 or later is needed"; exit 77; }
+# shellcheck source=tests/mpi/lib/await.sh
+. "$srcdir/tests/mpi/lib/await.sh"
 # shellcheck source=tests/mpi/lib/json.sh
 . "$srcdir/tests/mpi/lib/json.sh"
 # shellcheck source=tests/mpi/lib/rank_words.sh
@@ -26,7 +28,7 @@ end_scenario() {
     exit $status
 }
 trap end_scenario EXIT
-export ONWARD_DIR=$work ONWARD_LOCAL_DIR
+export ONWARD_DIR=$work ONWARD_LOCAL_DIR TRIAL_END_HELD=$work/end-held
 export ONWARD_SLOW=share # Scenarios count their workers, and another load on this machine can make one slow for minutes.
 export OMPI_MCA_rmaps_base_oversubscribe=1 PRTE_MCA_rmaps_default_mapping_policy=:oversubscribe
 onward=$builddir/onward
@@ -120,18 +122,7 @@ start() {
 start_in_background() { launch "$@" & }
 # linger STEP: a fault by which a short task crawls from that step on, so that a scenario can kill it in its middle
 linger() { echo "slow=500:worker=0@step=$1"; }
-# hold_end: the last 60 steps of trial take a second each until release_end, so the task outlasts what the scenario does
-hold_end() { export TRIAL_END_HELD="$work/end-held"; : >"$TRIAL_END_HELD"; }
-release_end() { rm "$TRIAL_END_HELD"; }
 
-# await SECONDS COMMAND...: until it succeeds
-await() {
-    tries=$(($1 * 20 * slower)); shift
-    until "$@" 2>/dev/null; do
-        tries=$((tries - 1)); [ $tries -gt 0 ] && [ -z "$(findings)" ] || fail "waited in vain for: $*"
-        sleep 0.05
-    done
-}
 tree_of() { # PID: it and all below it
     tree=$1 new=$1
     while [ -n "$new" ]; do

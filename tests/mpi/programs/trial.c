@@ -29,6 +29,7 @@
 #include "onward.h"
 
 enum { SLOW_S = 8, EXIT_STATUS = 3, POISON_STEP = 40, CRAWL_US = 200000 };
+enum { HELD_AT_END = -1, NOT_HELD = -2 };
 
 struct trial {
     size_t length;
@@ -137,15 +138,42 @@ static void delay(struct onward *ow, const struct trial *trial, const struct onw
     sleep(SLOW_S);
 }
 
-/* The steps go on meanwhile, so that the task can answer requests. See hold_end in lib/lib.sh. */
-static void crawl_while_end_is_held(int64_t steps_left)
+/* Returns the step of hold_at, HELD_AT_END after hold_end, or NOT_HELD. See lib/await.sh. */
+static int64_t read_hold(void)
 {
-    enum { CRAWLING_STEPS = 60, LOOKS = 100, LOOK_US = 10000 };
-    const char *file = getenv("TRIAL_END_HELD");
-    if (!file || steps_left > CRAWLING_STEPS)
-        return;
-    for (int look = 0; look < LOOKS && access(file, F_OK) == 0; look++)
+    const char *path = getenv("TRIAL_END_HELD");
+    FILE *file = path ? fopen(path, "r") : NULL;
+    long long step = HELD_AT_END;
+    if (!file)
+        return NOT_HELD;
+    if (fscanf(file, "%lld", &step) != 1)
+        step = HELD_AT_END;
+    fclose(file);
+    return step;
+}
+
+/* A task answers requests only between steps, so a held end lets the last steps go on. Each takes
+ * an eighth longer than the one before, which makes 15 minutes in all. */
+static void wait_while_held(struct onward *ow, const struct trial *trial,
+                            const struct onward_role *role)
+{
+    enum { CRAWLING_STEPS = 60, FIRST_LOOKS = 10, LOOK_US = 10000 };
+    int64_t first = trial->steps > CRAWLING_STEPS ? trial->steps - CRAWLING_STEPS : 0;
+    double looks = role->step >= first ? FIRST_LOOKS : 0;
+    for (int64_t step = first; step < role->step; step++)
+        looks *= 1.125;
+    for (int look = 0;; look++) {
+        int64_t held = read_hold();
+        bool crawls = held == HELD_AT_END && (look < looks || role->step == trial->steps - 1);
+        if (held != role->step && !crawls)
+            return;
+        /* Only a call of MPI learns of a loss. */
+        int has_message;
+        MPI_Iprobe(MPI_ANY_SOURCE, MPI_ANY_TAG, role->comm, &has_message, MPI_STATUS_IGNORE);
+        if (!onward_ok(ow))
+            return;
         usleep(LOOK_US);
+    }
 }
 
 /* next may be state itself. */
@@ -160,7 +188,7 @@ static void step(struct onward *ow, const struct trial *trial, const struct onwa
 {
     int here = 1, all;
     delay(ow, trial, role);
-    crawl_while_end_is_held(trial->steps - role->step);
+    wait_while_held(ow, trial, role);
     if (role->size < trial->crawl_below)
         usleep(CRAWL_US);
     if (role->step == trial->stick_at)

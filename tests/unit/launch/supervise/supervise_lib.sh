@@ -13,6 +13,8 @@ FAKE_MEMBER=$(cd "${builddir:-.}" && pwd)/tests/unit/launch/supervise/fake_membe
 export ONWARD_MPIRUN FAKE_MEMBER ONWARD_DIR="$work"
 unset ONWARD_LOCAL_DIR
 failures=0 tests=0
+# shellcheck source=tests/mpi/lib/await.sh
+. "$srcdir/tests/mpi/lib/await.sh"
 
 fail() { failures=$((failures + 1)); echo "FAIL: $*"; sed 's/^/    /' "$work/out" "$work/err"; }
 # run STORY[:TASK] STATUS [OPTION...]: plays it as a task of the same name, or of another
@@ -25,10 +27,6 @@ run() {
     [ $status = "$expected" ] || fail "$story: exit status $status, expected $expected"
     left=$(pgrep -fc -- "$work/$task-rank" || true)
     [ "$left" = 0 ] || fail "$story: $left processes are left"
-}
-await() { # COMMAND...
-    for _ in $(seq 400); do ! "$@" 2>/dev/null || return 0; sleep 0.1; done
-    return 1
 }
 says() { grep -q -- "$1" "$work/out" "$work/err" || fail "$story: expected to hear: $1"; }
 silent_about() { ! grep -q -- "$1" "$work/out" "$work/err" || fail "$story: did not expect: $1"; }

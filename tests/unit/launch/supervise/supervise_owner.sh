@@ -42,11 +42,11 @@ start() {
     story=$1 task=$1 tests=$((tests + 1))
     STORY=$1 "$onward" run -n 2 --elastic --task "$1" -- true >"$work/out" 2>"$work/err" &
     launcher=$!
-    await test -e "$work/$1/status.json"
+    comes_true 40 test -e "$work/$1/status.json"
 }
 has_ended() { ! ps -o stat= -p "$1" | grep -q '^[^Z]'; } # A zombie has ended, too.
 ended() { # STATUS
-    await has_ended $launcher || fail "$story: the launcher does not end"
+    comes_true 40 has_ended $launcher || fail "$story: the launcher does not end"
     wait $launcher; status=$?
     [ $status = "$1" ] || fail "$story: exit status $status, expected $1"
     left=$(pgrep -fc -- "$work/$story-rank" || true)
@@ -57,7 +57,7 @@ start obedient; kill -TERM $launcher; ended 75; says 'asked the task to stop'; s
 story=nohup task=nohup tests=$((tests + 1))
 STORY=obedient nohup "$onward" run -n 2 --elastic --task nohup -- true >"$work/out" 2>"$work/err" &
 launcher=$!
-await test -e "$work/nohup/status.json"
+comes_true 40 test -e "$work/nohup/status.json"
 kill -HUP $launcher; kill -TERM $launcher; ended 75; says 'SIGTERM: asked'; silent_about SIGHUP
 # Directories of mpirun, as old ones: that of a launcher that lives stays, that of a dead one goes.
 mkdir "$work/sessions"
@@ -81,7 +81,7 @@ start unopened; kill -TERM $launcher; ended 75; state stopped
 says 'before the program had opened it'
 start mortal; kill -KILL $launcher; wait $launcher 2>/dev/null
 mpirun=$(cat "$work/mortal/mpirun.pid")
-await has_ended "$mpirun" || fail "mortal: mpirun outlived its launcher"
+comes_true 40 has_ended "$mpirun" || fail "mortal: mpirun outlived its launcher"
 state interrupted
 for _ in $(seq 400); do [ -n "$(ls "$work/sessions")" ] || break; sleep 0.1; done
 sessions 0 # Its keeper has tidied up.
