@@ -151,6 +151,7 @@ python_files = \
 	python/onward/_torch/memory.py \
 	python/onward/_torch/model.py \
 	python/onward/_torch/nccl.py \
+	python/onward/_torch/rnn_dropout.py \
 	python/onward/_torch/store.py \
 	python/onward/_torch/sum_plan.py \
 	python/onward/_torch/torch_private.py \

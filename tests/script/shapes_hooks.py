@@ -46,6 +46,7 @@ def produce(ready):
 
 def all_hooks():
     time.time(), datetime.datetime.now(), random.Random(), torch.seed(), torch.manual_seed(0)
+    torch.nn.GRU(1, 1, 2, dropout=0.5)
     sys.modules.pop("sweeper", None)
     importlib.import_module("sweeper")
     (model, optimizer), notes, ready = begin(), [write_files()], queue.Queue(2)

@@ -76,7 +76,8 @@ class State:
         capture = Capture(self.baseline, describe, is_light, functions, left_out)
         # Loading processes keep the data that they were forked with, and no later load reaches them.
         capture.has_data, capture.has_models = self._iterators.loaders.has_workers, has_models
-        extra = {"generators": generators.read(generators.everywhere()), "clocks": clocks.read(),
+        extra = {"generators": generators.read(generators.everywhere()), "rnns": generators.read_rnns(),
+                 "clocks": clocks.read(),
                  "counts": {"step": self._iterators.step, "met": self._iterators.met,
                             "trackers": self._start.trackers.counts},
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
@@ -157,6 +158,7 @@ class State:
                 each.handed = each.handed or Handed()
                 each.handed.items = items
         generators.write(generators.everywhere(), extra["generators"])
+        generators.write_rnns(extra.get("rnns", ()))
         began = self._start.chance.record["began"]  # A copy of format 1 has no clocks.
         clocks.go_on_from(extra.get("clocks") or [began[name] + time.time() - began["time"]
                                                   for name in clocks.NAMES])

@@ -3,6 +3,7 @@ from typing import Any
 
 from . import refusals
 from .check.fingerprints import Collector
+from .data import generators
 from .data.iterators import Iterators
 from .place import Place
 from .restoring import Restorer
@@ -24,6 +25,7 @@ def begin(start: Any, where: Place) -> Steps:
         raise SystemExit(f"onward: the saved state has format {start.manifest['format']}; expected at most "
                          f"{FORMAT}")
     refusals.install()
+    generators.watch_rnns()
     collector, transfer = Collector(), Transfer(start)
     iterators = Iterators(collector.note_batch, collector.note_indices, tell, start.show_life,
                           start.name_unsaved)

@@ -18,9 +18,9 @@ $B/lacking.c:
 	  | grep -vE 'GetError(String|Name)|ncclGetVersion' \
 	  | sed 's/.*/__attribute__((weak)) int &() { return gpu_double_lacks(__func__); }/'; } > $@
 
-$B/libcuda.so.1: $B/runtime.o $B/nccl.o $B/lacking.c
+$B/libcuda.so.1: $B/runtime.o $B/nccl.o $B/cudnn.o $B/lacking.c
 	$(CC) -shared -fPIC -Wl,-soname,libcuda.so.1 -o $@ $^ -lstdc++
 	ln -sf libcuda.so.1 $B/libnvidia-ml.so.1
 
 $B/operators.so: $B/operators.o
-	$(CXX) -shared -o $@ $< -L$(TORCH)/lib -ltorch_cpu -lc10 -lc10_cuda
+	$(CXX) -shared -o $@ $< -L$(TORCH)/lib -ltorch_cpu -ltorch_cuda -lc10 -lc10_cuda

@@ -511,7 +511,7 @@ cudaError_t cudaStreamGetCaptureInfo(cudaStream_t stream, cudaStreamCaptureStatu
                                      const cudaGraphNode_t **, const cudaGraphEdgeData **,
                                      size_t *count)
 {
-    TRY(status());
+    IN_CONTEXT();
     cudaGraph_t capture = (Lock(the.mutex), find(stream)->capture);
     *is = capture ? cudaStreamCaptureStatusActive : cudaStreamCaptureStatusNone;
     if (id && capture)

@@ -3,6 +3,8 @@
 graph       replays forward, backward and the update from one CUDA graph, as in PyTorch's manual
 lazy_graph  captures that graph in the loop, after three steps
 numbered    names its GPU in each call, and never makes it the current one
+lstm        has dropout between the layers of an LSTM, whose random state is cuDNN's
+reseeded    the same, and seeds the generators behind every fourth step
 """
 import os
 import signal
@@ -13,10 +15,20 @@ from torch import nn
 
 from common import double, has, report
 
+
+class Recurrent(nn.LSTM):
+    def forward(self, x):
+        return super().forward(x)[0]
+
+
 device = torch.device("cuda", 1 if has("numbered") else 0)
 torch.manual_seed(0)
 model = nn.Sequential(nn.Linear(16, 300), nn.Dropout(0.1 * has("numbered")), nn.Linear(300, 300),
                       nn.Linear(300, 4))
+if has("lstm") or has("reseeded"):
+    if double:
+        double.enable_cudnn()
+    model = nn.Sequential(Recurrent(16, 16, 3, dropout=0.5), nn.Dropout(0.1), nn.Linear(16, 4))
 model.to(device)
 optimizer = torch.optim.SGD(model.parameters(), 0.01, 0.9)
 x = torch.ones(8, 16, device=device)
@@ -58,6 +70,8 @@ total = 0.0
 for step in range(50):
     x.copy_(torch.randn(8, 16))
     total += train().item()
+    if has("reseeded") and step % 4 == 3:
+        torch.manual_seed(step)
     time.sleep(float(os.environ.get("PAUSE_S", 0)))
     if has("dies") and step == 20 and os.environ["TORCHELASTIC_RESTART_COUNT"] == "0":
         os.kill(os.getpid(), signal.SIGKILL)

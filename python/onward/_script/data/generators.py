@@ -3,11 +3,15 @@ import pickle
 import random
 import sys
 import zlib
-from typing import Any, Dict, List
+from typing import Any, Callable, Dict, List, Set
 
 import torch
 
+from ..._torch import rnn_dropout
 from ..._variables.rules import calls_row
+from .. import guard
+
+_gpus_with_rnn: Set[int] = set()
 
 
 def is_generator(value: Any) -> bool:
@@ -38,6 +42,28 @@ def write(generators: List[Any], states: List[Any]) -> None:
     for generator, state in zip(generators, states):
         if generator is not None and state is not None:
             calls_row(type(generator)).put(generator, state)
+
+
+def watch_rnns() -> None:
+    """A look at cuDNN's dropout state loads cuDNN, so onward looks only where an RNN with dropout lives."""
+    def note(flatten: Callable[[Any], None], rnn: Any) -> None:
+        flatten(rnn)
+        if rnn.dropout:
+            _gpus_with_rnn.update(each.device.index for each in rnn.parameters() if each.is_cuda)
+
+    guard.SAVING.replace(torch.nn.RNNBase, "flatten_parameters", note)
+
+
+def read_rnns() -> List[Any]:
+    return [(gpu, rnn_dropout.read(gpu)) for gpu in sorted(_gpus_with_rnn) if rnn_dropout.uses_cudnn()]
+
+
+def write_rnns(states: List[Any]) -> None:
+    """Call this after write()."""
+    for gpu, state in states:
+        _gpus_with_rnn.add(gpu)
+        if state is not None and rnn_dropout.uses_cudnn():
+            rnn_dropout.write(gpu, state)
 
 
 def checksum() -> int:
