@@ -34,6 +34,8 @@ struct progress {
     _Atomic int64_t mark_ns;   /* when a program has ended that left an empty file, or 0 */
     off_t mark_offset;         /* of that file's entry, which is the last of */
     char mark_journal[PATH_MAX];
+    int64_t mark_step;                   /* `step` at mark_ns */
+    int64_t mark_rank_time_ns;           /* the rank's processor time at mark_ns */
     atomic_uint child_entries;           /* in the children's journals, since the last note */
     atomic_int input_looks, input_count; /* see made_inputs.c */
     _Atomic int64_t input_bytes;

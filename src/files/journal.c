@@ -368,14 +368,27 @@ void journal_retract(void)
     retract(&journal);
 }
 
+/* Returns the wall clock where the rank's processor time cannot be read. */
+static int64_t read_rank_time_ns(void)
+{
+    clockid_t clock;
+    return read_clock_ns(
+        clock_getcpuclockid(files.progress->rank.pid, &clock) == 0 ? clock : CLOCK_MONOTONIC);
+}
+
 static bool has_own_mark(void)
 {
     return created_ns > 0 && read_clock_ns(CLOCK_THREAD_CPUTIME_ID) - created_ns < MARK_NS;
 }
 
+/* On a busy host the rank may wait long for a core, and its threads may spin while it waits for
+ * the program. So either the clock or the rank's processor time may show that little has passed. */
 static bool has_passed_mark(void)
 {
-    return read_clock_ns(CLOCK_MONOTONIC) - files.progress->mark_ns < PASSED_MARK_NS;
+    const struct progress *progress = files.progress;
+    return progress->mark_ns > 0 && progress->mark_step == progress->step &&
+           (read_clock_ns(CLOCK_MONOTONIC) - progress->mark_ns < PASSED_MARK_NS ||
+            read_rank_time_ns() - progress->mark_rank_time_ns < PASSED_MARK_NS);
 }
 
 bool journal_may_have_mark(void)
@@ -416,6 +429,8 @@ void journal_pass_mark(void)
         !path_of_descriptor(journal.fd, files.progress->mark_journal))
         return;
     files.progress->mark_offset = journal.size_before;
+    files.progress->mark_step = files.progress->step;
+    files.progress->mark_rank_time_ns = read_rank_time_ns();
     files.progress->mark_ns = read_clock_ns(CLOCK_MONOTONIC);
 }
 

@@ -105,7 +105,7 @@ def stages():
     for step in numbers:
         train()
         if step == 7 and not os.path.exists("died"):
-            os.system("touch died")
+            os.system("touch died; sleep 0.1")  # as on a busy host
             os.kill(os.getpid(), 9)
     return tree("local")
 
