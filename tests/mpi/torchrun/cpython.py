@@ -1,4 +1,4 @@
-"""Runs CPython's own tests of files and processes in its setup and in some steps, and notes how each test has ended.
+"""Runs CPython's own tests of files and processes in its setup and in some steps, and notes how each ends.
 
     cpython.py TESTS RESULTS [plain]     the folder of CPython's tests; a folder that onward leaves alone
     cpython.py RESULTS                   compares the results with those of the plain run
@@ -17,8 +17,9 @@ import sys
 import unittest
 from typing import Any, Iterator
 
-MODULES = os.environ.get("MODULES", """os posix shutil pathlib glob tempfile mmap io fileio file fileinput filecmp
-    posixpath genericpath stat fcntl popen subprocess gzip bz2 lzma tarfile dbm_dumb""").split()
+MODULES = os.environ.get("MODULES", """os posix shutil pathlib glob tempfile mmap io fileio file
+    fileinput filecmp posixpath genericpath stat fcntl popen subprocess gzip bz2 lzma tarfile
+    dbm_dumb""").split()
 # These tests let a process crash, or use the network.
 LEFT_OUT = ("*.test_run_abort", "*.TestSendfile.*", "*.test_daemon_threads_shutdown_*")
 NAMES = "^([a-z0-9_-]{8}|_ow_[0-9a-f]{10})$"  # of temporary files
@@ -88,7 +89,8 @@ def compare() -> int:
     for phase, ends in sorted(phases.items()):
         others = [name for name in sorted({*plain, *ends})
                   if plain.get(name, "passes").split()[0] != ends.get(name, "passes").split()[0]]
-        unknown = [name for name in others if not any(fnmatch.fnmatch(f"{phase} {name}", each) for each in LIMITS)]
+        unknown = [name for name in others
+                   if not any(fnmatch.fnmatch(f"{phase} {name}", each) for each in LIMITS)]
         for name in unknown:
             print(f"DIFFERS in {phase}: {name} {ends.get(name)}\nwithout onward: {plain.get(name)}")
         print(f"{phase}: {len(ends)} tests, of which {list(ends.values()).count('passes')} pass. "
