@@ -321,6 +321,21 @@ def lasting_workers():
     return over_epochs(Lasting(data, 4, sampler=DistributedSampler(data, 1, 0), num_workers=2))
 
 
+def lasting_workers_after_a_look():
+    """The generator of the look stays alive, and no longer tells where the workers are."""
+    model, optimizer = begin()
+    sampler = DistributedSampler(Augmented(36), 1, 0)
+    loader = Lasting(sampler.dataset, 4, sampler=sampler, num_workers=1)
+    look = iter(loader)
+    first = next(look)
+    for step in range(36):
+        if step % 9 == 0:
+            sampler.set_epoch(step // 9)
+            taken = iter(loader)
+        update(model, optimizer, next(taken))
+    return model, first
+
+
 def lasting_workers_and_late_optimizer():
     model, optimizer = begin()
     sampler = DistributedSampler(Augmented(36), 1, 0)

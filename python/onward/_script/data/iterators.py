@@ -212,6 +212,7 @@ class Iterators:
         `inner` is the loader's record, unless the loader is such a source itself.
         """
         key, waiting = id(iterator._dataset), []
+        self._record(iterator).takers = [record.number for record in self._pulling]
         for record in self._pulling:
             if record.is_idle(self._fetching):
                 waiting.append(record)
@@ -285,6 +286,11 @@ class Iterators:
 
     # ---- copying
 
+    def _is_taker(self, record: Record, loader: Any) -> bool:
+        """A wrapper may outlive its use of a loader. A restore must not resume the workers at its place."""
+        own = self._find(loader)
+        return not own or not own.takers or record.number in own.takers
+
     def describe_record(self, record: Record) -> Dict[str, Any]:
         ahead, loader, stream = record.ahead(), record.loader(), []
         if (
@@ -298,7 +304,8 @@ class Iterators:
             and loaders.has_state(record.origin)
         return {"count": record.count, "notes": list(record.notes.items()), "stream": stream,
                 "epochs": list(record.epochs.items()), "trains": record.trains,
-                "teams": [team and team.describe(each) for each, team in _list_teams(record)],
+                "teams": [team.describe(each) if team and self._is_taker(record, each) else None
+                          for each, team in _list_teams(record)],
                 "shared": self.loaders.read_shared() if any(dict(_list_teams(record)).values()) else [],
                 "ahead": ahead if record.is_indexed or stream else None, "has_ended": record.has_ended,
                 "bare_stream": [record.origin.state_dict()] if is_bare else []}

@@ -69,6 +69,7 @@ class Record:
         self.generators: List[Any] = []  # of its loaders
         self.samplers: List[Any] = []  # those of its loaders that have an epoch
         self.fetches: Dict[int, int] = {}  # the batches that its pulls have loaded, by the dataset's id
+        self.takers: List[int] = []  # of a loader's iterator: the records whose pull has taken its last batch
         self.loaders: Dict[int, Any] = {}  # the newest loader's iterator for each dataset, held weakly
         self.loader: Callable[[], Any] = lambda: None  # the newest of all
         self.loader_count = self.most_ahead = 0  # A wrapper holds fewer batches once the stream has ended.
