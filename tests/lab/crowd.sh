@@ -24,7 +24,7 @@ launch_crowd() {
     launcher=$!
 }
 
-await_partners() { await "$1" status_is crowd ".steps_at_risk.host != null and .step - .steps_at_risk.host > ${resumed:-0}"; } # SECONDS
+await_partners() { await_partners_after crowd "${resumed:-0}" "$1"; } # SECONDS
 
 # crowd_goes_on SECONDS SOURCE: from a later step than the last time. All ranks have then checked their states.
 crowd_goes_on() {

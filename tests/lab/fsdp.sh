@@ -12,7 +12,7 @@ start_fsdp() {
     shift 3
     touch "$work/$name_of_task.notes.hold"
     # shellcheck disable=SC2086
-    start_onward "$name_of_task" run --detect 5 --max-restarts 40 $more -- "$python" "$program" "$work/$name_of_task.notes" "$features" 4 "$@"
+    start_onward "$name_of_task" run --detect $silent_s --max-restarts 40 $more -- "$python" "$program" "$work/$name_of_task.notes" "$features" 4 "$@"
     launcher=$!
 }
 is_stepping() { has_lineup "$1" "$2" "$(newest_lineup "$1" | field incarnation)"; } # TASK WORKERS

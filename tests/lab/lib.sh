@@ -22,6 +22,10 @@ lab=$srcdir/tests/lab/lab
 onward=$builddir/onward
 trial=$builddir/trial
 limit_s=${limit_s:-600} # of each launch
+# Values of --detect. No starved process stays silent for $silent_s, so a scenario takes that to find a silent host.
+# All others take $patient_s: `lab crash' closes connections, and needs no detection.
+# shellcheck disable=SC2034
+silent_s=8 patient_s=120
 hash=$(printf '%s' "$builddir/$name" | cksum)
 hash=${hash%% *}
 export LAB_NAME=ow$((hash % 100000000)) LAB_SHARE="$srcdir:$builddir" LAB_LIFE_S=3000 LAB_CONNECT_S=5
@@ -110,15 +114,23 @@ need_prrte_5() {
 
 on() { "$lab" sh "$@"; } # HOST CMD...: at the console
 processes() { "$lab" status | awk -v host="$1" '$1 == host { print $4 }'; } # on a host; "-": it is down
-is_empty() { case $(processes "$1") in 0 | -) ;; *) return 1 ;; esac }
+has_power() { [ -e "/sys/class/net/$LAB_NAME-${1#n}" ]; }
+# is_empty HOST: it has only its init and that one's sleep. `lab status' would cost too much for each look of a wait.
+is_empty() {
+    has_power "$1" || return 0
+    read -r init_pid _ <"/run/$LAB_NAME/$1"
+    set -- "/proc/$init_pid/root/proc/"[0-9]*
+    [ $# -le 2 ]
+}
 
-# nothing_left HOST...: no process on any of them (at most 15 s from now), nor of $work on this machine
+# nothing_left HOST...: no process on any of them, nor of $work on this machine. An agent ends a moment after its command.
 nothing_left() {
     for host in "$@"; do
         await 15 is_empty "$host"
     done
-    ! pgrep -f "$work" >/dev/null || fail "left on this machine: $(pgrep -af "$work")"
+    comes_true 15 is_machine_empty || fail "left on this machine: $(pgrep -af "$work")"
 }
+is_machine_empty() { ! pgrep -f "$work" >/dev/null; }
 
 # ---- launching -------------------------------------------------------------------------------
 
@@ -155,7 +167,7 @@ start_mpirun() {
         --prtemca oob_tcp_keepalive_intvl 1 --prtemca oob_tcp_keepalive_probes 2 \
         --mca btl_tcp_if_include "$network" --mca pml ob1 --mca coll ^han \
         --mca async_mpi_finalize 1 --prtemca state_base_recoverable 1 --mca mpi_yield_when_idle 1 \
-        -x ONWARD_TASK -x ONWARD_DIR -x ONWARD_INJECT -x ONWARD_IF_CHANGED=go-on "$trial" "$@"
+        -x ONWARD_TASK -x ONWARD_DIR -x ONWARD_INJECT -x TRIAL_END_HELD -x ONWARD_IF_CHANGED=go-on "$trial" "$@"
 }
 
 # ended PID: what in_background started is over; its exit status is in $status then
@@ -176,6 +188,10 @@ has_step() { status_is "$1" ".step >= $2"; }                         # TASK STEP
 await_event() { await "$1" has_event "$2" "$3" "${4:-1}"; }          # SECONDS TASK EVENT [COUNT]
 await_step() { await "$1" has_step "$2" "$3"; }                      # SECONDS TASK STEP
 step_of() { status_of "$1" step; }
+# await_partners_after TASK STEP [SECONDS]: other hosts hold copies of a later step of its fixed ranks
+await_partners_after() { await "${3:-60}" status_is "$1" ".steps_at_risk.host != null and .step - .steps_at_risk.host > $2"; }
+# lineup_steps TASK: the newest lineup completes two steps. A held program crawls, so no scenario should wait for many.
+lineup_steps() { await_step 60 "$1" $(($(newest_lineup "$1" .resume_step) + 2)); }
 completed() { [ -e "$work/$1/complete.json" ] || fail "$1 has no completion record"; }
 not_completed() { [ ! -e "$work/$1/complete.json" ] || fail "$1 has a completion record"; }
 sum() { "$onward" ckpt sum "$1" 2>"$work/sum.log" || fail "no sum of $1"; }
@@ -185,55 +201,22 @@ equal() { [ "$(sum "$1")" = "$(sum "$2")" ] || fail "$1 and $2 differ"; }
 
 since() { echo "$(($(now_ms) - lost_at)) ms after the loss: $*"; }
 
-# lose_host HOW HOST REST...: a task runs on all; `lab HOW HOST'; mpirun ends, after $ended_ms, and so
-# does every member on the hosts that remain
-lose_host() {
-    how=$1 host=$2
-    shift 2
-    start_mpirun "$how" 8 '' --steps 100000 --pause 10000
-    mpirun=$!
-    await_step 40 "$how" 20
-    lost_at=$(now_ms)
-    "$lab" "$how" "$host"
-    await_end 15 $mpirun
-    ended_ms=$(($(now_ms) - lost_at))
-    since "mpirun has ended, with status $status"
-    for rest in "$@"; do await 15 is_empty "$rest"; done
-    since 'no member is left elsewhere'
-    not_completed "$how"
-}
-
-# unheard: nobody was told of the loss; only the keepalive, which asks after 2 s of silence, can know
-unheard() { [ "$ended_ms" -ge 2000 ] || fail "mpirun knew of the loss after $ended_ms ms"; }
-
-# use_again HOST: a task over all hosts runs to its end, with members on HOST
-use_again() {
-    start_mpirun again 8 '' --steps 100 --pause 5000
-    mpirun=$!
-    await_step 40 again 10
-    [ "$(on "$1" pgrep -c -x trial)" = 2 ] || fail "no members on $1"
-    await_end 40 $mpirun
-    completed again
-    # shellcheck disable=SC2086
-    nothing_left $hosts
-}
-
 # ---- stories of the launcher -----------------------------------------------------------------
 
-steps=600
+steps=160 # A held trial crawls from step 100 on.
 # reference: the same task without a loss and without hosts
 reference() {
-    "$onward" run -n 2 -q --task reference -- "$trial" --alloc --steps $steps >"$work/reference.log" 2>&1 ||
+    "$onward" run -n 2 -q --detect $patient_s --task reference -- "$trial" --alloc --steps $steps >"$work/reference.log" 2>&1 ||
         fail "the reference"
 }
 
-# launch TASK OPTION...: trial over the hosts, $steps of at least 10 ms; its PID is in $launcher.
-# Its end is held until the scenario awaits it.
+# launch TASK OPTION...: trial over the hosts, for $steps; its PID is in $launcher. Its end is held until the scenario awaits it.
+# The crawl soon gets too slow for a story that needs many steps. Such a story sets more $steps, and $pause_us for each.
 launch() {
     task=$1
     shift
     hold_end
-    start_onward "$task" run --detect 3 "$@" -- "$trial" --alloc --steps $steps --pause 10000
+    start_onward "$task" run --detect $silent_s "$@" -- "$trial" --alloc --steps $steps --pause "${pause_us:-0}"
     launcher=$!
 }
 
@@ -341,25 +324,33 @@ start_sshd() { on "$1" "mkdir -p /run/sshd && /usr/sbin/sshd -f '$work/sshd_conf
 onward_on() {
     host=$1 log=$2
     shift 2
-    in_background "$log" "$lab" sh "$host" env "ONWARD_DIR=$work" "$onward" "$@"
+    in_background "$log" "$lab" sh "$host" env "ONWARD_DIR=$work" "TRIAL_END_HELD=$TRIAL_END_HELD" "$onward" "$@"
     launcher=$!
 }
 
 # ---- stories of sharded state: a field in blocks, examples/stencil.c ---------------------------
 
-plate="480 400 3000" # rows, columns, steps
-# launch_plate TASK OPTION...: on the hosts, with copies every 10 steps; its PID is in $launcher
+plate='480 400' # rows and columns
+# launch_plate TASK OPTION...: without end, with copies every $ONWARD_LOCAL_STEPS (10); its PID is in $launcher
 launch_plate() {
     task=$1
     shift
     # shellcheck disable=SC2086
-    ONWARD_LOCAL_STEPS=10 start_onward "$task" run --detect 3 "$@" -- "$builddir/stencil" $plate
+    ONWARD_LOCAL_STEPS=${ONWARD_LOCAL_STEPS:-10} start_onward "$task" run --detect $silent_s "$@" -- "$builddir/stencil" $plate 100000000
     launcher=$!
 }
-plate_reference() { # the same plate without a loss and without hosts
+# plate_ends_well TASK: a stop shows how far it has come. It then completes ten more steps, with the bits of an undisturbed run.
+plate_ends_well() {
+    lineup_steps "$1"
+    "$onward" stop --wait 120 "$1" >"$work/stop.log" 2>&1 || fail "stop $1"
+    await_end 60 $launcher
+    last_step=$(($(status_of "$1" checkpoint_step) + 10))
     # shellcheck disable=SC2086
-    "$onward" run -n 2 -q --task reference -- "$builddir/stencil" $plate >"$work/reference.log" 2>&1 ||
+    "$onward" run -n 1 -q --detect $patient_s --task reference -- "$builddir/stencil" $plate $last_step >"$work/reference.log" 2>&1 ||
         fail "the reference"
+    in_background "$1-resumed" "$onward" resume --steps $last_step "$1"
+    launcher=$!
+    ends_well "$1"
 }
 
 # goes_on TASK INCARNATION WORKERS SOURCE: with so many, from local copies or a checkpoint

@@ -13,7 +13,7 @@ start_steady() {
     shift
     in_background "$task" "$lab" sh n0 env "ONWARD_DIR=${runs:-$work}" "PYTHONPATH=$PYTHONPATH" PYTHONDONTWRITEBYTECODE=1 \
         "$onward" run --task "$task" --hosts "$(echo "$hosts" | sed 's/$/:1/' | paste -sd,)" --agent "$work/agent" \
-        --detect "${DETECT:-3}" --checkpoint 100000 "$@" -- $python "$steady" "$work/$task"
+        --detect "${DETECT:-$silent_s}" --checkpoint 100000 "$@" -- $python "$steady" "$work/$task"
     launcher=$!
     trains_on "$task"
 }
