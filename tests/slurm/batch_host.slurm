@@ -6,6 +6,7 @@
 . "${srcdir:-.}/tests/slurm/lib.sh"
 # shellcheck source=tests/lab/takeover.sh
 . "$srcdir/tests/lab/takeover.sh"
+export SLURM_SILENT_S=3000 SLURM_MORE=KillWait=600
 start_slurm 3
 
 lose_script() { # TASK PROGRAM...
@@ -13,13 +14,14 @@ lose_script() { # TASK PROGRAM...
     shift
     submit "$task" -N 2-3 --ntasks-per-node=1 --requeue --no-kill --open-mode=append <<END
 export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1
-exec onward run --task $task --requeue --checkpoint 100000 -- $*
+exec onward run --task $task --requeue --detect $silent_s --checkpoint 100000 -- $*
 END
     await_step 90 "$task" 20
     before_loss "$task"
     "$lab" kill n0
     await 90 status_is "$task" '.state == "running" and .workers == 2'
     since "$task goes on"
+    mark_down n0
     await 120 node_is n0 down
     await_step 60 "$task" $(($(step_of "$task") + 3))
 }

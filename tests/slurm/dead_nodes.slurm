@@ -26,11 +26,10 @@ END
 }
 
 reranks() {
-    steps=300
     [ -e reference ] || reference
     hold_end
     submit "$1" -N 3 --ntasks-per-node=1 -c 2 <<END
-onward run --task $1 -- '$trial' --alloc --steps $steps --pause 20000
+onward run --task $1 -- '$trial' --alloc --steps $steps
 END
     await_step 120 "$1" 20
     lose_n1

@@ -51,13 +51,17 @@ END
 }
 exit_submits() { trap_submits "$1" EXIT; }
 
-# The step's own limit ends the line, as without onward.
-step_time() {
-    submit "$1" <<END
-onward srun --task $1 --time=1 ./count $1 || echo "the line has failed"
+# The step's own limit ends the line, as without onward. A minute is the least, and the other cases run meanwhile.
+step_time_begins() {
+    touch "$1.slow"
+    submit "$1" --time=25 <<END
+SLOW=$1.slow onward srun --task $1 --time=1 ./count $1 || echo "the line has failed"
 END
-    job_ends 300 "$job" COMPLETED 0:0
-    grep -q 'the line has failed' "$1.log" && [ "$(events "$1" relaunch)" = 0 ] || fail "the step has outlived its limit"
+    timed_task=$1 timed_job=$job
+}
+step_time_ends() {
+    job_ends 300 "$timed_job" COMPLETED 0:0
+    grep -q 'the line has failed' "$timed_task.log" && [ "$(events "$timed_task" relaunch)" = 0 ] || fail "the step has outlived its limit"
 }
 
-each_case time_min trap_requeues trap_submits exit_submits step_time
+each_case step_time_begins time_min trap_requeues trap_submits exit_submits step_time_ends

@@ -3,15 +3,15 @@
 # preempted. The first line and the last command run once, and the second line loses no step.
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
+export SLURM_GRACE_S=3000
 start_slurm 1
-steps=300
 reference
 
 hold_end
 submit lines -N 1 -n 2 --open-mode=append <<END
 trap 'echo trapped' TERM
 onward mpirun --requeue -n 1 sh -c 'echo first >>trace' --port \$\$
-onward run --requeue --hosts localhost:2 -- '$trial' --alloc --steps $steps --pause 20000
+onward run --requeue --detect $patient_s --hosts localhost:2 -- '$trial' --alloc --steps $steps
 echo "last \$?" >>trace
 END
 task=trial-$job
@@ -21,9 +21,9 @@ stopped_well "$task"
 at_once "$job"
 await 60 goes_on_from "$task" "$stopped_at"
 
-# The grace time is 30 s, and only job steps hear of its beginning.
+# Only job steps hear that the grace time begins, and it is longer than this wait.
 at_login sbatch -Q -p urgent -n 2 -o /dev/null --wrap true
-await 25 is_pending "$job"
+await 60 is_pending "$job"
 stopped_well "$task" 2
 release_end
 at_once "$job"

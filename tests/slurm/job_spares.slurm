@@ -6,13 +6,14 @@
 # shellcheck source=tests/mpi/lib/torchrun.sh
 . "$srcdir/tests/mpi/lib/torchrun.sh"
 export STEPS=40 SLURM_MORE='KillWait=30
-SchedulerParameters=bf_interval=3,sched_interval=3,disable_job_shrink'
+SchedulerParameters=bf_interval=3,sched_interval=1,batch_sched_delay=0,disable_job_shrink'
 start_slurm 3
 under_torchrun
 
 lose() { # NAME NODE DIRECTIVE PREFIX
     mkdir "$outputs/$1"
     echo 1 >"$CUES/slow"
+    touch "$CUES/wait.$STEPS"
     submit "$1" -N 3 --ntasks-per-node=1 -c 2 --open-mode=append <<END
 $3
 cd '$outputs/$1'
@@ -23,7 +24,7 @@ END
     await_step 300 "train-$job" 5
     "$lab" crash "$2"
     await 120 node_is "$2" down
-    rm "$CUES/slow"
+    rm "$CUES/slow" "$CUES/wait.$STEPS"
     await 300 is_pending "$job"
     "$slurm" boot "$2"
     at_once "$job"

@@ -6,12 +6,13 @@
 # shellcheck source=tests/mpi/lib/torchrun.sh
 . "$srcdir/tests/mpi/lib/torchrun.sh"
 strikes=${STRIKES:-6}
-export SLURM_MORE=KillWait=30 STEPS=$((strikes * 25 + 40))
+export SLURM_GRACE_S=600 STEPS=$((strikes * 25 + 40)) SLURM_MORE='KillWait=30
+OverTimeLimit=30'
 start_slurm 3
 under_torchrun
 mkdir "$outputs/job"
 echo 1 >"$CUES/slow"
-submit job -N 2 --ntasks-per-node=1 -c 2 --time=$((strikes > 0 ? 1 : 30)) --no-kill --open-mode=append <<END
+submit job -N 2 --ntasks-per-node=1 -c 2 --time=30 --no-kill --open-mode=append <<END
 cd '$outputs/job'
 export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 CUES='$CUES' STEPS=$STEPS GLOO_SOCKET_IFNAME=eth0 OMP_NUM_THREADS=1
 first=\$(scontrol show hostnames | head -n 1)
@@ -26,9 +27,9 @@ is_saved() { # WHAT
     saved=$(status_of "$task" checkpoint_step)
     since "$1: step $saved is saved, and $(wc -l <"$outputs/job/log.0") were computed"
 }
-start_again() { # MINUTES
+start_again() {
     await 180 is_pending "$job"
-    at_login scontrol update "JobId=$job" "TimeLimit=$1"
+    at_login scontrol update "JobId=$job" TimeLimit=30
     at_once "$job"
 }
 
@@ -37,7 +38,7 @@ for strike in $(seq "$strikes"); do
     sleep "0.$(shuf -i 100-999 -n 1)"
     before_loss "$task"
     case $((strike % 6)) in
-    1) way='time limit' ;;
+    1) way='time limit'; ends_in 25 "$job" ;;
     2 | 5) way=preemption; at_login sbatch -Q -p urgent -N 3 -c 2 -o /dev/null --wrap true ;;
     3) way='warning to the steps'; at_login scancel --signal=USR1 "$job" ;;
     4) way='warning to the shell'; at_login scancel --batch --signal=TERM "$job" ;;
@@ -45,7 +46,7 @@ for strike in $(seq "$strikes"); do
     esac
     is_saved "$way"
     [ "$saved" = "$(wc -l <"$outputs/job/log.0")" ] || fail "$way: steps are lost"
-    if [ $((strike % 6)) = 0 ] && [ "$strike" != "$strikes" ]; then start_again 1; else start_again 30; fi
+    start_again
 done
 
 for place in 2 1; do
@@ -61,7 +62,7 @@ for place in 2 1; do
     # Its own hold of a requeued job is longer, but start_again lifts it.
     until [ $(($(now_ms) - lost_at)) -gt 85000 ]; do sleep 1; done
     "$slurm" boot "$node"
-    start_again 30
+    start_again
 done
 
 trains

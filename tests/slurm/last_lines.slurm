@@ -7,7 +7,7 @@ start_slurm 3
 cat >"$work/prints" <<'END'
 [ ! -e lost ] || exit 0
 [ "$SLURM_PROCID" = 0 ] || { hostname >other; exec sleep 600; }
-for number in $(seq 100000); do echo "line $number"; echo "line $number" >>printed; sleep 0.001; done
+while number=$((number + 1)); do echo "line $number"; echo "line $number" >>printed; sleep 0.001; done
 END
 submit lines -N 3 --no-kill <<END
 cd '$work' && onward srun --task lines -N 2 -n 2 sh prints

@@ -21,7 +21,6 @@ note_more() {
 
 # With a short SlurmdTimeout, Slurm takes healthy nodes on busy cores for down too. So the lab stands in for that
 # timeout, and reports each node that has been without power for 12 s.
-has_power() { [ -e "/sys/class/net/$LAB_NAME-${1#n}" ]; }
 report_when_dead() { # NODE
     while sleep 3; do
         if has_power "$1" || { sleep 12 && has_power "$1"; }; then continue; fi
@@ -77,9 +76,11 @@ submit() {
 
 # record JOB KEY: what Slurm says of a job, such as JobState, ExitCode, NodeList, Restarts
 record() { at_login scontrol -o show job "$1" | tr ' ' '\n' | sed -n "s/^$2=//p" | head -n 1; }
-has_state() { [ "$(record "$1" JobState)" = "$2" ]; } # JOB STATE
-await_state() { await "$1" has_state "$2" "$3"; }     # SECONDS JOB STATE
-is_over() { case $(record "$1" JobState) in PENDING | RUNNING | COMPLETING | SUSPENDED) return 1 ;; *:* | '') return 1 ;; esac }
+# not_yet: a question to Slurm costs ten processes, so a wait pauses before it asks again.
+not_yet() { sleep 0.5; return 1; }
+has_state() { [ "$(record "$1" JobState)" = "$2" ] || not_yet; } # JOB STATE
+await_state() { await "$1" has_state "$2" "$3"; }                # SECONDS JOB STATE
+is_over() { case $(record "$1" JobState) in PENDING | RUNNING | COMPLETING | SUSPENDED | *:* | '') not_yet ;; esac }
 
 # job_ends SECONDS JOB STATE EXITCODE: Slurm's record of it in the end
 job_ends() {
@@ -94,14 +95,19 @@ nothing_runs() {
         await 40 no_job_on "$host"
     done
 }
-no_job_on() { ! on "$1" "pgrep -a -x 'slurmstepd|prted|prterun|mpirun|trial|onward|onward-host|onward-keeper|onward-relay|srun'" >"$work/still-$1.log"; }
+no_job_on() { ! on "$1" "pgrep -a -x 'slurmstepd|prted|prterun|mpirun|trial|onward|onward-host|onward-keeper|onward-relay|srun'" >"$work/still-$1.log" || not_yet; }
 # node_is NODE STATE: it lists all nodes, because slurmctld counts the allocated cores only then.
 # With `-n NODE', sinfo goes on calling a dead node "mixed".
-node_is() { at_login sinfo -hN -p main -o %N=%T | tr -d '*' | grep -qxF "$1=$2"; }
-is_pending() { [ "$(record "$1" JobState)" = PENDING ]; }
+node_is() { at_login sinfo -hN -p main -o %N=%T | tr -d '*' | grep -qxF "$1=$2" || not_yet; }
+is_pending() { has_state "$1" PENDING; }
 # at_once JOB: one that was put back into the queue starts in the next second; Slurm would hold it back for two
 # minutes. In the second in which it was put back slurmd takes it for the one that was killed, and ends it.
 at_once() { await 100 is_pending "$1"; at_login scontrol update "JobId=$1" StartTime=now+1; }
+# ends_in SECONDS JOB: moves the job's time limit. onward asks Slurm for the limit each minute, and at once after SIGCONT.
+ends_in() {
+    at_login scontrol update "JobId=$2" "EndTime=now+$1"
+    on "$(record "$2" BatchHost)" "pkill -CONT -f 'onward-hos[t] limit'" || fail "nobody follows the limit of job $2"
+}
 # stopped_well TASK: it stopped with a checkpoint of its last step, which goes to $stopped_at
 stopped_well() {
     await_event 60 "$1" stopped "${2:-1}"
@@ -112,6 +118,8 @@ stopped_well() {
 last_opening() { logged "$1" epoch '.cause == "start"' | tail -n 1; }
 goes_on_from() { [ "$(last_opening "$1" | field resume_step)" = "$2" ]; } # TASK STEP
 works_with() { lineup_is "$1" ".workers == $2"; } # TASK WORKERS
+# mark_down NODE: as Slurm does after SlurmdTimeout
+mark_down() { at_login scontrol update "NodeName=$1" State=DOWN Reason=lost; }
 # clean_nodes HOST...: nothing of a task is in their memory or temporary directories
 clean_nodes() {
     for host in "$@"; do

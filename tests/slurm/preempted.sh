@@ -1,12 +1,12 @@
 # shellcheck shell=sh disable=SC2154
 # preempted.sh - starts a Slurm of three nodes, and ends jobs there at random moments.
-export SLURM_MORE=KillWait=30
+export SLURM_MORE=KillWait=600 SLURM_GRACE_S=600 # The jobs end by themselves, however slow the machine is.
 start_slurm 3
 
 begin() { # TASK PROGRAM [ARGUMENTS]: the program gets $work/TASK, or $work/TASK.files and the arguments
     submit "$1" -N 3 --ntasks-per-node=1 -c 2 --no-kill --requeue --open-mode=append <<END
 export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 ${pause_s:+PAUSE_S=$pause_s}
-exec onward run --task $1 --requeue --checkpoint 100000 -- $python '$2' '$work/$1${3+.files}' ${3:-}
+exec onward run --task $1 --requeue --detect $patient_s --checkpoint 100000 -- $python '$2' '$work/$1${3+.files}' ${3:-}
 END
 }
 strike() { # TASK WAY

@@ -4,13 +4,13 @@
 # once on the others, from the hosts' memory; it ends COMPLETED with the bits of a run without either
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
+export SLURM_SILENT_S=3000
 start_slurm 3
-steps=500
 reference
 
 hold_end
 submit quick -N 3 --ntasks-per-node=1 --requeue --no-kill --open-mode=append <<END
-exec onward run --task quick --requeue --detect 3 -- '$trial' --alloc --steps $steps --pause 20000
+exec onward run --task quick --requeue --detect $silent_s -- '$trial' --alloc --steps $steps
 END
 await_step 60 quick 50
 at_login scancel --signal=TERM "$job"
@@ -18,13 +18,14 @@ stopped_well quick
 at_once "$job"
 await 60 goes_on_from quick "$stopped_at"
 
-await_step 30 quick $((stopped_at + 20))
+lineup_steps quick
 before_loss quick
 incarnation=$(last_opening quick | field incarnation)
 "$lab" kill n2
 relaunched quick $((incarnation + 1)) 2
 [ "$(hosts_lost quick $((incarnation + 1)))" = n2 ] || fail "hosts lost: $(hosts_lost quick $((incarnation + 1)))"
 
+mark_down n2
 release_end
 job_ends 90 "$job" COMPLETED 0:0
 [ "$(record "$job" Restarts)" = 1 ] || fail "$(record "$job" Restarts) restarts, expected 1"

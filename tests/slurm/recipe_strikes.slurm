@@ -3,6 +3,7 @@
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
 relax=$(cd "$srcdir/tests/mpi/recipe" && pwd)/relax.py
+export SLURM_GRACE_S=600
 start_slurm 3
 mkdir "$work/plain" "$work/files"
 # shellcheck disable=SC2016

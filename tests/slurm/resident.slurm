@@ -15,7 +15,7 @@ program=$srcdir/tests/mpi/python/python_train.py
 touch "$work/slow"
 submit power -N 3 --ntasks-per-node=1 --no-kill <<END
 export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 ONWARD_TEST_PAUSE_S=2 ONWARD_TEST_PAUSE_WHILE='$work/slow'
-exec onward run --task power --detect 3 -- $python '$program'
+exec onward run --task power --detect $silent_s -- $python '$program'
 END
 await 150 has_lineup power 3 1
 survivors() { echo "$(program_on power n0) $(program_on power n1), keeper $(on n1 pgrep -x onward-keeper)"; }

@@ -14,6 +14,9 @@ first=\$(scontrol show hostnames | head -n 1)
 $(cat "$work/$1.lines")
 END
 }
+# hold_training: the next training waits in its tenth step before the last, and after `lose' in its last one, until `hurry'.
+hold_training() { touch "$CUES/wait.$((STEPS - 10))" "$CUES/wait.$STEPS"; }
+hurry() { rm -f "$CUES/slow" "$CUES/wait.$((STEPS - 10))" "$CUES/wait.$STEPS"; }
 computed() { [ "$(grep -c 'step [0-9]* [0-9a-f]*$' "$work/$1.log" 2>/dev/null)" -ge "$2" ]; } # TASK STEP
 # trains_on TASK: two more steps end
 trains_on() { await 600 computed "$1" $(($(grep -c 'step [0-9]* [0-9a-f]*$' "$work/$1.log" 2>/dev/null || true) + 2)); }
@@ -31,10 +34,11 @@ lose() {
     "$lab" crash "$2"
     await_event 120 "$1" epoch $((starts_before + 1))
     [ "$(last_opening "$1" | field resume_step)" -gt 0 ] || fail "$1 began anew: $(last_opening "$1")"
+    rm -f "$CUES/wait.$((STEPS - 10))"
 }
 # revive NODE: Slurm has it again for the next job
 revive() {
-    at_login scontrol update "NodeName=$1" State=DOWN Reason=lost || true
+    mark_down "$1" || true
     "$slurm" boot "$1"
     at_login scontrol update "NodeName=$1" State=RESUME || true
 }

@@ -21,6 +21,7 @@ cat >"$work/shows" <<'END'
 env | grep -vE '^(ONWARD_|LD_PRELOAD=|_=|SHLVL=|OLDPWD=|SLURM_(STEP_?ID|TASK_PID|.*PORT|PMIXP?_[A-Z_]*)=)'
 grep Cpus_allowed_list /proc/self/status; cat; exit $((SLURM_PROCID + 3))
 END
+hold_training
 submit_training lines -N 3 --ntasks-per-node=1 -c 2 --no-kill <<END
 export ONWARD_PORTS=15000-15499
 for word in '' onward; do
@@ -46,7 +47,7 @@ done
 lose lines "$rank_node"
 trains_on lines
 on "$spare" "pgrep -f '[s]tarts.py slurm n0'" >/dev/null || fail "no rank runs on the spare"
-rm "$CUES/slow"
+hurry
 job_ends 300 "$job" COMPLETED 0:0
 sed -n 's/^0: //p' "$work/lines.log" >"$work/lines.out"
 is_as_under_torchrun lines "$work/lines.out"

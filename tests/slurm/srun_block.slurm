@@ -6,7 +6,7 @@
 . "${srcdir:-.}/tests/slurm/lib.sh"
 : "${MPICH:=$builddir/mpich/bin}"
 [ -x "$MPICH/mpicc" ] || { echo "no MPICH here: scripts/setup --mpich"; exit 77; }
-export SLURM_MORE=KillWait=30
+export SLURM_MORE=KillWait=600 SLURM_GRACE_S=600
 start_slurm 3
 MPICH_CC=gcc "$MPICH/mpicc" -O1 -I"$srcdir/include" "$srcdir/tests/mpi/programs/worldly.c" -o "$work/worldly" -L"$builddir/.libs" \
     -Wl,-rpath,"$builddir/.libs:$MPICH/../lib" -lonward-block || fail "the program cannot be built"
@@ -18,6 +18,7 @@ export UCX_TLS=self,tcp
 onward srun --task block -N 2 -n 2 --mpi=pmi2 ./worldly gentle '$work/hurry'
 END
 await 300 is_saved_and_on 60
+await_partners_after block 0
 for node in n1 n2; do
     if on $node 'pgrep -x worldly' >/dev/null; then break; fi
 done

@@ -13,7 +13,7 @@ under_torchrun
 
 # ends_whole TASK: a job that has lost its script's node, or too many nodes, starts once more
 ends_whole() {
-    rm "$CUES/slow"
+    hurry
     at_once "$job"
     job_ends 300 "$job" COMPLETED 0:0
     is_as_under_torchrun "$1" "$work/$1.log"
@@ -21,6 +21,7 @@ ends_whole() {
 }
 
 for round in $(seq "${ROUNDS:-1}"); do
+    hold_training
     submit_training "own$round" -N 3 --ntasks-per-node=1 -c 2 --no-kill <<END
 export ADDRESS=\$(hostname -I | cut -d' ' -f1)
 onward srun --task own$round -N 2 -n 2 sh -c 'PYTHONPATH=/nonexistent exec "\$0" -m torch.distributed.run --nnodes 2 --node-rank \$SLURM_PROCID --master-addr \$ADDRESS "\$1"' '$python' '$script'
@@ -32,6 +33,7 @@ END
     revive n0
     ends_whole "own$round"
 
+    hold_training
     submit_training "few$round" -N 2 --ntasks-per-node=1 -c 2 --no-kill <<END
 export MASTER_ADDR=\$(scontrol show hostnames | tail -n 1) MASTER_PORT=29500 WORLD_SIZE=2
 onward srun --task few$round sh -c 'RANK=\$((1 - SLURM_PROCID)) "\$0" "\$1"' '$python' '$script'

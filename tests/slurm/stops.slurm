@@ -1,11 +1,11 @@
 #!/bin/sh
 # what Slurm does to running jobs: scancel --signal=TERM, which reaches the daemons but not the script,
-# on several nodes and on one; a preemption; scancel. Each time the task stops with a checkpoint of its
+# on one node (quick.slurm has several); a preemption; scancel. Each time the task stops with a checkpoint of its
 # last step or can be resumed, and goes on; nothing is left running
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
+export SLURM_GRACE_S=600
 start_slurm 2
-steps=500
 reference
 
 begin() { # TASK OPTION...
@@ -13,7 +13,7 @@ begin() { # TASK OPTION...
     shift
     hold_end
     submit "$task" --requeue --no-kill --open-mode=append "$@" <<END
-exec onward run --task $task --requeue -- '$trial' --alloc --steps $steps --pause 20000
+exec onward run --task $task --requeue --detect $patient_s -- '$trial' --alloc --steps $steps
 END
     await_step 60 "$task" 50
 }
@@ -23,13 +23,6 @@ ends_equal() {
     [ "$(record "$job" Restarts)" -ge 1 ] || fail "$(record "$job" Restarts) restarts, expected 1"
     equal reference "$1"
 }
-
-begin signal -N 2 --ntasks-per-node=1
-at_login scancel --signal=TERM "$job"
-stopped_well signal
-at_once "$job"
-await 60 goes_on_from signal "$stopped_at"
-ends_equal signal
 
 begin single -N 1 --ntasks-per-node=2
 at_login scancel --signal=TERM "$job"
@@ -41,7 +34,7 @@ ends_equal single
 begin preempted -N 2 --ntasks-per-node=2
 preempted=$job
 submit urgent -p urgent -N 2 --ntasks-per-node=2 <<END
-sleep 1
+true
 END
 job_ends 90 "$job" COMPLETED 0:0
 job=$preempted

@@ -4,8 +4,8 @@
 # bad input is refused and nothing is submitted
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
+export SLURM_SILENT_S=3000
 start_slurm 3
-steps=400
 reference
 
 onward_at_login() { at_login onward "$@"; }
@@ -27,13 +27,17 @@ for line in '#SBATCH --no-kill' '#SBATCH --requeue' '#SBATCH --open-mode=append'
     grep -qF -e "$line" "$work/printed" || fail "no '$line' in: $(cat "$work/printed")"
 done
 
+hold_end
 answer=$(onward_at_login submit -N 3 --ntasks-per-node=1 -o "$work/submitted.log" -- \
-    run --task submitted --detect 3 "'$trial'" --alloc --steps $steps --pause 20000)
+    run --task submitted --detect $silent_s "'$trial'" --alloc --steps $steps)
 job=$(echo "$answer" | sed -n 's/^job \([0-9]*\) is submitted.*/\1/p')
 [ -n "$job" ] || fail "submit said: $answer"
 await_step 60 submitted 50
 onward_at_login status "$job" | grep -q submitted || fail "no status by the job's ID"
 "$lab" kill n2
+await 60 has_opening submitted 2
+mark_down n2
+release_end
 job_ends 150 "$job" COMPLETED 0:0
 equal reference submitted
 
@@ -41,7 +45,7 @@ equal reference submitted
 submit_template() { # TEMPLATE ARGUMENT...: $job
     job=$(at_login sbatch --parsable -N 2 --ntasks-per-node=1 -o "$work/template.log" "$srcdir/slurm/$*") || fail "sbatch $*"
 }
-submit_template run.sbatch "'$trial'" --alloc --steps 3000 --pause 20000
+submit_template run.sbatch "'$trial'" --alloc --steps 100000 --pause 20000
 await_step 60 "trial-$job" 30
 onward_at_login stop "$job" >"$work/stop.log" 2>&1 || fail "stop $job: $(cat "$work/stop.log")"
 job_ends 60 "$job" FAILED 75:0

@@ -32,11 +32,11 @@ completes() {
 }
 # replace NODE: Slurm marks the dead node down, and gets it back
 replace() {
-    at_login scontrol update "NodeName=$1" State=DOWN Reason=lost
+    mark_down "$1"
     "$slurm" boot "$1"
     at_login scontrol update "NodeName=$1" State=RESUME || true
 }
-has_nodes() { [ "$(record "$job" NodeList)" = "$1" ]; }
+has_nodes() { [ "$(record "$job" NodeList)" = "$1" ] || not_yet; }
 # each_case CASE...: calls these functions, or those in $CASES, $ROUNDS times. Each gets a new name for its job.
 each_case() {
     for round in $(seq "${ROUNDS:-1}"); do

@@ -44,12 +44,15 @@ nothing_runs
 heat=$builddir/heat
 mkdir "$work/reference.here"
 (cd "$work/reference.here" && "$onward" run -q -n 2 --task reference -- "$heat" 600 0) >"$work/reference.log" 2>&1 || fail "the reference"
-export ONWARD_OPTIONS='--detect 3 --restart-file heat.restar[t]'
-submit_template -N 3 --ntasks-per-node=1 "$srcdir/slurm/plain.sbatch" "'$heat'" 600 20000
+touch "$work/heat.crawl"
+export ONWARD_OPTIONS="--detect $silent_s --restart-file heat.restar[t]"
+submit_template -N 3 --ntasks-per-node=1 "$srcdir/slurm/plain.sbatch" "'$heat'" 600 0
 unset ONWARD_OPTIONS
 has_come_to() { [ "$(od -An -t d8 -N 8 "$work/heat.restart" | tr -d ' ')" -ge "$1" ]; }
-await 60 has_come_to 100
+await 60 has_come_to 1
 "$lab" kill n2
+await_event 60 "heat-$job" relaunch
+rm "$work/heat.crawl"
 job_ends 120 "$job" COMPLETED 0:0
 completed "heat-$job"
 grep -q '^2 ranks from step [1-9]' "$work/plain-$job.log" || fail "not gone on from the restart file"

@@ -7,6 +7,7 @@
 . "$srcdir/tests/mpi/lib/torchrun.sh"
 # shellcheck source=tests/slurm/srun.sh
 . "$srcdir/tests/slurm/srun.sh"
+export SLURM_MORE=OverTimeLimit=30 # Only onward ends the allocation.
 start_slurm 3
 # shellcheck source=tests/mpi/lib/pages.sh
 . "$srcdir/tests/mpi/lib/pages.sh"
@@ -32,24 +33,24 @@ type_typed() { # FILE of list_commands
 lose_a_node_and_wait() {
     find_rank
     "$lab" crash "$rank_node"
+    await 300 grep -q 'was lost with rank' slurm-1.out
+    ends_in 15 1
     await 300 grep -q 'goes back into the queue' slurm-1.out
     revive "$rank_node"
-    # A busy machine may need more than two allocations.
-    for _ in 1 2 3 4; do
-        await 300 has_left_its_nodes
-        is_pending 1 || break
-        at_once 1
-        await_state 100 1 RUNNING
-    done
-    job_ends 10 1 COMPLETED 0:0
+    await 300 is_pending 1
+    at_login scontrol update JobId=1 TimeLimit=30
+    at_once 1
+    job_ends 400 1 COMPLETED 0:0
 }
-has_left_its_nodes() { is_pending 1 || is_over 1; }
 
 sed -n '/^## .*Slurm job/,$p' "$pages/$page" | list_commands "$work/typed"
 ln -s "$PWD/slurm-1.out" "$work/job.log"
 for each in "$work/typed/"*.command; do
     case $(cat "$each") in
-    'onward status 1') await 300 grep -qs '^epoch 0' slurm-1.out ;;
+    'onward status 1')
+        at_login scontrol update JobId=1 TimeLimit=30 # The limit comes after the loss, however slow the machine is.
+        await 300 grep -qs '^epoch 0' slurm-1.out
+        ;;
     'cat slurm-1.out') lose_a_node_and_wait ;;
     esac
     type_typed "$each"

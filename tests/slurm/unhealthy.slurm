@@ -4,11 +4,11 @@
 . "${srcdir:-.}/tests/slurm/lib.sh"
 # shellcheck source=tests/lab/takeover.sh
 . "$srcdir/tests/lab/takeover.sh"
-export SLURM_MORE=KillWait=30
+export SLURM_MORE=KillWait=600
 start_slurm 4
 submit sick -N 2 --ntasks-per-node=1 --exclude=n2 --requeue --open-mode=append <<END
 export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1
-exec onward run --task sick --requeue --health-check false -- $python '$steady' '$work/sick'
+exec onward run --task sick --requeue --detect $patient_s --health-check false -- $python '$steady' '$work/sick'
 END
 trains_with sick 2
 on n1 kill -KILL "$(program_on sick n1)"

@@ -8,7 +8,7 @@
 for way in ${WAYS:-preempt all cancel}; do
     submit fixed -N 3 --ntasks-per-node=1 -c 2 --no-kill --requeue --open-mode=append <<END
 export ONWARD_LOCAL_STEPS=100000
-exec onward run --task fixed --requeue --checkpoint 100000 -- worldly gentle '$work/hurry'
+exec onward run --task fixed --requeue --detect $patient_s --checkpoint 100000 -- worldly gentle '$work/hurry'
 END
     strike fixed "$way"
     [ "$(events fixed relaunch)" = 0 ] || fail "$way: the ranks have died"
