@@ -6,7 +6,7 @@
 . "${srcdir:-.}/tests/slurm/lib.sh"
 # shellcheck source=tests/lab/takeover.sh
 . "$srcdir/tests/lab/takeover.sh"
-export SLURM_SILENT_S=3000 SLURM_MORE=KillWait=600
+export SLURM_SILENT_S=3000 SLURM_MORE=KillWait=30 # A successor stays until Slurm kills it.
 start_slurm 3
 
 lose_script() { # TASK PROGRAM...

@@ -102,7 +102,12 @@ node_is() { at_login sinfo -hN -p main -o %N=%T | tr -d '*' | grep -qxF "$1=$2" 
 is_pending() { has_state "$1" PENDING; }
 # at_once JOB: one that was put back into the queue starts in the next second; Slurm would hold it back for two
 # minutes. In the second in which it was put back slurmd takes it for the one that was killed, and ends it.
-at_once() { await 100 is_pending "$1"; at_login scontrol update "JobId=$1" StartTime=now+1; }
+# Those minutes also outlast a kill that Slurm repeats for a lost node, and that would hit the new step of the same number.
+at_once() {
+    await 100 is_pending "$1"
+    "$slurm" forget
+    at_login scontrol update "JobId=$1" StartTime=now+1
+}
 # ends_in SECONDS JOB: moves the job's time limit. onward asks Slurm for the limit each minute, and at once after SIGCONT.
 ends_in() {
     at_login scontrol update "JobId=$2" "EndTime=now+$1"
