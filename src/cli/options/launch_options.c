@@ -47,6 +47,7 @@ struct option_row {
     bool (*accepts)(const char *text); /* the limits of a text */
     const char *expected;              /* says them; without `accepts`, `value` lists all texts */
     const char *otherwise;             /* the default */
+    const char *preset;   /* $NAME of a variable that replaces the default; not with `key` */
     const char *key;      /* its field in task.yaml; a task keeps other options in options.yaml */
     const char *variable; /* hands the value to the programs */
     const char *alias;
@@ -177,7 +178,7 @@ static const struct option_row rows[] = {
      "take a host or process that is silent or stopped for so long (at least 0.5) for lost "
      "(default 5)",
      FIELD(TYPE_SECONDS, supervise.detect_s), .span = SPAN_TASK, .least = 0.5, .most = DAY_S,
-     .otherwise = "5", .variable = "ONWARD_DETECT_S"},
+     .otherwise = "5", .preset = "$ONWARD_DETECT", .variable = "ONWARD_DETECT_S"},
     {"hosts", "LIST", GROUP_HOSTS, "run on these hosts: NAME[:SLOTS],..., as in n[0-3]:2",
      FIELD(TYPE_HOSTS, hosts.list), .span = SPAN_TASK, .key = "hosts"},
     /* The hosts of the file last as those of --hosts do. */
@@ -529,9 +530,15 @@ void launch_options_resume(struct launch_options *options, struct task_record *r
 void launch_options_fill(struct launch_options *options)
 {
     char number[NUMBER_BYTES];
-    for (const struct option_row *row = rows; row < rows + ROW_COUNT; row++)
-        if (!row->key && row->otherwise && !given_value(options, row, 0, number))
+    for (const struct option_row *row = rows; row < rows + ROW_COUNT; row++) {
+        if (row->key || !row->otherwise || given_value(options, row, 0, number))
+            continue;
+        const char *preset = row->preset ? getenv(row->preset + strlen("$")) : NULL;
+        if (preset && *preset)
+            read_value(options, row, row->preset, preset);
+        else
             read_value(options, row, row->name, row->otherwise);
+    }
 }
 
 struct texts launch_options_list(const struct launch_options *options,

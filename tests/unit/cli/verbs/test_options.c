@@ -102,6 +102,20 @@ START_TEST(reads_places)
 }
 END_TEST
 
+START_TEST(takes_a_default_from_the_environment)
+{
+    struct launch_options preset, given;
+    setenv("ONWARD_DETECT", "30", 1);
+    parse("", &preset);
+    launch_options_fill(&preset);
+    parse("--detect 2", &given);
+    launch_options_fill(&given);
+    unsetenv("ONWARD_DETECT");
+    ck_assert(preset.supervise.detect_s == 30);
+    ck_assert(given.supervise.detect_s == 2);
+}
+END_TEST
+
 static const char *const names_of_hostfile[] = {"--hostfile", "--hosts-file"};
 
 START_TEST(reads_a_file_of_hosts)
@@ -455,6 +469,7 @@ int main(void)
     tcase_add_test(tests, reads_more_options);
     tcase_add_test(tests, leaves_what_is_not_given);
     tcase_add_test(tests, reads_places);
+    tcase_add_test(tests, takes_a_default_from_the_environment);
     LOOP(tests, reads_a_file_of_hosts, names_of_hostfile);
     tcase_add_test(tests, reads_which_checkpoints_stay);
     tcase_add_test(tests, reads_how_often_work_is_verified);
