@@ -1,8 +1,10 @@
 /* kept.c - programs that end by onward_finish. The result goes to the run directory, in `result`.
  *
  *     kept keep [PAUSE_US]   keeps a state that grows; two totals a step, and work done once
+ *     kept saved             as keep, but the steps get slower until a checkpoint is committed
  *     kept arrays            has a protected array
  *     kept stray             as keep, but one worker leaves out the work that is done once */
+#include <glob.h>
 #include <math.h>
 #include <onward_keep.h>
 #include <stdio.h>
@@ -36,8 +38,9 @@ static int add_up(struct onward *ow, size_t length, double *value)
     while ((code = (length < LONG_LENGTH ? onward_total : onward_total_piecewise)(
                 ow, ONWARD_DOUBLE, length, &role, &total)) == ONWARD_STEP)
         for (uint32_t k = role.first; k < role.first + role.count; k++) {
+            double slope = cos(*value * (k + 1)) / (double)length;
             for (size_t i = 0; i < length; i++)
-                contribution[i] = cos(*value * (k + 1) + (double)i);
+                contribution[i] = slope * ((double)i + 0.1);
             onward_sum_add(ow, k, contribution);
         }
     for (size_t i = 0; i < length && code == ONWARD_OK; i++)
@@ -71,7 +74,17 @@ static int halve_once(struct onward *ow, double *value)
     return code;
 }
 
-static void run_kept(struct onward *ow, bool strays, unsigned pause_us)
+static void crawl_until_saved(const struct onward *ow, int64_t step)
+{
+    char pattern[4200];
+    glob_t masters;
+    snprintf(pattern, sizeof pattern, "%s/ckpt/step-*.h5", onward_run_directory(ow));
+    if (glob(pattern, 0, NULL, &masters) != 0)
+        usleep((useconds_t)(10000 * pow(1.18, (double)step)));
+    globfree(&masters);
+}
+
+static void run_kept(struct onward *ow, const char *way, unsigned pause_us)
 {
     struct onward_state given;
     struct onward_role role;
@@ -83,13 +96,15 @@ static void run_kept(struct onward *ow, bool strays, unsigned pause_us)
         double value = state.history[state.count - 1];
         if (role.step != state.count - 1) /* A step was repeated, or left out. */
             abort();
-        bool halves = role.step % 3 == 2 && !(strays && role.rank == 1);
+        bool halves = role.step % 3 == 2 && !(strcmp(way, "stray") == 0 && role.rank == 1);
         size_t length = role.step == 25 ? LONGEST_LENGTH : LONG_LENGTH;
         if (add_up(ow, 3, &value) != ONWARD_OK || add_up(ow, length, &value) != ONWARD_OK ||
             (halves && halve_once(ow, &value) != ONWARD_OK))
             return;
         state.history[state.count++] = value;
         usleep(pause_us);
+        if (strcmp(way, "saved") == 0)
+            crawl_until_saved(ow, role.step);
         if (state.count > STEPS)
             onward_finish(ow);
     }
@@ -136,7 +151,6 @@ int main(int argc, char **argv)
     if (has_arrays)
         run_arrays(ow);
     else
-        run_kept(ow, argc > 1 && strcmp(argv[1], "stray") == 0,
-                 argc > 2 ? (unsigned)atoi(argv[2]) : 0);
+        run_kept(ow, argc > 1 ? argv[1] : "keep", argc > 2 ? (unsigned)atoi(argv[2]) : 0);
     return onward_exit_code(onward_close(ow));
 }

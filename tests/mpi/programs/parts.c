@@ -18,7 +18,7 @@
 
 #include "onward.h"
 
-enum { ROWS = 60, COLUMNS = 100, BLOCK = 7, STEP_US = 1000 };
+enum { ROWS = 60, COLUMNS = 100, BLOCK = 7, STEP_US = 1000, HELD_STEP_US = 100000 };
 enum { MORE = 7, MORE_BLOCK = 6, MORE_LENGTH = ONWARD_MAX_SLABS * MORE_BLOCK };
 
 struct parts {
@@ -88,7 +88,8 @@ static void change(struct onward *ow, int array, const struct onward_role *role)
 
 static void do_step(struct onward *ow, const struct parts *parts, const struct onward_role *role)
 {
-    usleep(STEP_US);
+    const char *hold = getenv("TRIAL_END_HELD"); /* hold_end of lib/await.sh */
+    usleep(hold && access(hold, F_OK) == 0 ? HELD_STEP_US : STEP_US);
     MPI_Barrier(role->comm);
     change(ow, parts->field, role);
     for (int i = 0; i < MORE && strcmp(parts->mistake, "many") == 0; i++)

@@ -3,11 +3,13 @@
  *
  *     stand_in [--steps N] [--length N] [--pause US] [--start MS] [--late RANK] [--successors N]
  *              [--hang-at STEP] [--exit-at STEP] [--discard-at STEP] [--poison SUBTASK]
+ *              [--crawl-below WORKERS]
  *
  * --start: how long a successor takes to get ready. --late: the first program of that MPI rank is
  * as slow; 0 means all ranks. --successors: how many programs a relay starts after its first.
  * --hang-at, --exit-at, --discard-at: in that step the program of worker 1 does not answer, exits,
- * or throws the step away, once in a task. --poison: from step 40 on, that subtask is deadly. */
+ * or throws the step away, once in a task. --poison: from step 40 on, that subtask is deadly.
+ * --crawl-below: the steps are slow while workers are missing. It obeys hold_end (lib/await.sh). */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -26,7 +28,7 @@
 enum { SUBTASKS = 16, EXIT_STATUS = 3, POISON_STEP = 40 };
 
 struct settings {
-    int64_t steps, length, pause_us, start_ms, late, successors;
+    int64_t steps, length, pause_us, start_ms, late, successors, crawl_below;
     int64_t hang_at, exit_at, discard_at, poison; /* -1: none */
 };
 
@@ -57,11 +59,17 @@ static void read_arguments(struct settings *settings, int argc, char **argv)
     const struct {
         const char *name;
         int64_t *value;
-    } known[] = {{"--steps", &settings->steps},     {"--length", &settings->length},
-                 {"--pause", &settings->pause_us},  {"--start", &settings->start_ms},
-                 {"--late", &settings->late},       {"--successors", &settings->successors},
-                 {"--hang-at", &settings->hang_at}, {"--exit-at", &settings->exit_at},
-                 {"--poison", &settings->poison},   {"--discard-at", &settings->discard_at}};
+    } known[] = {{"--steps", &settings->steps},
+                 {"--length", &settings->length},
+                 {"--pause", &settings->pause_us},
+                 {"--start", &settings->start_ms},
+                 {"--late", &settings->late},
+                 {"--successors", &settings->successors},
+                 {"--hang-at", &settings->hang_at},
+                 {"--exit-at", &settings->exit_at},
+                 {"--poison", &settings->poison},
+                 {"--discard-at", &settings->discard_at},
+                 {"--crawl-below", &settings->crawl_below}};
     for (int i = 1; i + 1 < argc; i++)
         for (size_t k = 0; k < sizeof known / sizeof *known; k++)
             if (strcmp(argv[i], known[k].name) == 0)
@@ -191,6 +199,15 @@ static bool add_subtask(struct relay *relay, const struct onward_role *role, uin
     return false;
 }
 
+/* Each slow step is longer than the one before, so 150 steps last for two minutes. */
+static void crawl(const struct settings *settings, const struct onward_role *role)
+{
+    enum { GROWTH_NS = 10000000 };
+    const char *hold = getenv("TRIAL_END_HELD");
+    if (role->size < settings->crawl_below || (hold && access(hold, F_OK) == 0))
+        sleep_ns(role->step * GROWTH_NS);
+}
+
 static void step(struct relay *relay, const struct onward_role *role)
 {
     if (is_due(relay, role, relay->settings.discard_at) && onward_discard(relay->ow) == ONWARD_OK)
@@ -200,6 +217,7 @@ static void step(struct relay *relay, const struct onward_role *role)
         if (!add_subtask(relay, role, k))
             return;
     sleep_ns(relay->settings.pause_us * 1000);
+    crawl(&relay->settings, role);
     if (onward_sum_end(relay->ow, relay->total) != ONWARD_OK)
         return;
     const float *state = onward_read(relay->ow, relay->array);
@@ -225,7 +243,7 @@ static void work(struct relay *relay)
 
 int main(int argc, char **argv)
 {
-    struct relay relay = {.settings = {100, 1000, 0, 200, -1, 1000, -1, -1, -1, -1}};
+    struct relay relay = {.settings = {100, 1000, 0, 200, -1, 1000, 0, -1, -1, -1, -1}};
     struct onward_options options;
     read_arguments(&relay.settings, argc, argv);
     onward_options_init(&options);

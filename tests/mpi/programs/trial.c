@@ -6,7 +6,7 @@
  *           [--spawned-dies US] [--spawned-waits US] [--spawned-late US] [--hang-at STEP]
  *           [--slow-at STEP] [--exit-at STEP] [--vanish-at STEP] [--stick-at STEP]
  *           [--poison SUBTASK] [--best-at STEP] [--killed-last] [--busy-at STEP]
- *           [--crawl-below WORKERS]
+ *           [--crawl-below WORKERS] [--held-pause US] [--pause-at STEP] [--spawned-held]
  *
  * Faults and the run directory come from the launcher's environment (ONWARD_INJECT, ...).
  * --plain protects without ONWARD_ATOMIC and then updates whatever the calls return; --alloc has
@@ -17,7 +17,9 @@
  * POISON_STEP on, whoever is in that subtask dies of it. --best-at: a metric, how far it is to
  * there. --killed-last: each process is killed when the task is over, before it closes. --busy-at:
  * as --slow-at, but announced by onward_busy. --crawl-below: the steps are slow while workers are
- * missing, so that a replacement comes before the next fault or the end. */
+ * missing, so that a replacement comes before the next fault or the end. --held-pause: as --pause,
+ * but only until release_end (lib/await.sh). --pause-at: only the first lineup takes the pause, and
+ * only in that step. --spawned-held: a spawned member gets ready only after release_end. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -28,7 +30,7 @@
 
 #include "onward.h"
 
-enum { SLOW_S = 8, EXIT_STATUS = 3, POISON_STEP = 40, CRAWL_US = 200000 };
+enum { SLOW_S = 8, EXIT_STATUS = 3, POISON_STEP = 40, CRAWL_US = 200000, LOOK_US = 10000 };
 enum { HELD_AT_END = -1, NOT_HELD = -2 };
 
 struct trial {
@@ -36,10 +38,10 @@ struct trial {
     uint32_t subtasks;
     int64_t steps;
     int64_t hang_at, slow_at, exit_at, vanish_at, stick_at, best_at, poison; /* -1: in none */
-    int64_t busy_at, crawl_below;
+    int64_t busy_at, pause_at, crawl_below;
     double reform_limit_s; /* 0: the usual one */
-    long pause_us, spawned_waits_us, spawned_dies_us, spawned_late_us;
-    bool plain, alloc, finish, killed_last;
+    long pause_us, held_pause_us, spawned_waits_us, spawned_dies_us, spawned_late_us;
+    bool plain, alloc, finish, killed_last, spawned_held;
     int array;          /* --alloc: the state's number */
     const float *state; /* as of the last complete step */
     float *own, *total, *part;
@@ -59,6 +61,10 @@ static void read_arguments(struct trial *trial, int argc, char **argv)
             trial->killed_last = true;
         else if (strcmp(argv[i], "--pause") == 0)
             trial->pause_us = atol(value);
+        else if (strcmp(argv[i], "--held-pause") == 0)
+            trial->held_pause_us = atol(value);
+        else if (strcmp(argv[i], "--pause-at") == 0)
+            trial->pause_at = atoll(value);
         else if (strcmp(argv[i], "--reform-limit") == 0)
             trial->reform_limit_s = atof(value);
         else if (strcmp(argv[i], "--spawned-waits") == 0)
@@ -87,6 +93,7 @@ static void read_arguments(struct trial *trial, int argc, char **argv)
             trial->best_at = atoll(value);
         trial->plain |= strcmp(argv[i], "--plain") == 0;
         trial->alloc |= strcmp(argv[i], "--alloc") == 0;
+        trial->spawned_held |= strcmp(argv[i], "--spawned-held") == 0;
         trial->finish |= strcmp(argv[i], "--finish") == 0;
     }
 }
@@ -157,13 +164,18 @@ static int64_t read_hold(void)
 static void wait_while_held(struct onward *ow, const struct trial *trial,
                             const struct onward_role *role)
 {
-    enum { CRAWLING_STEPS = 60, FIRST_LOOKS = 10, LOOK_US = 10000 };
+    enum { CRAWLING_STEPS = 60, FIRST_LOOKS = 10, REPORT_US = 110000 };
+    int64_t held = read_hold();
+    if (held == NOT_HELD)
+        return;
+    /* Workers report at most every 100 ms, and the status has to show the held step. */
+    usleep(held == role->step + 1 ? REPORT_US : (useconds_t)trial->held_pause_us);
     int64_t first = trial->steps > CRAWLING_STEPS ? trial->steps - CRAWLING_STEPS : 0;
     double looks = role->step >= first ? FIRST_LOOKS : 0;
     for (int64_t step = first; step < role->step; step++)
         looks *= 1.125;
     for (int look = 0;; look++) {
-        int64_t held = read_hold();
+        held = read_hold();
         bool crawls = held == HELD_AT_END && (look < looks || role->step == trial->steps - 1);
         if (held != role->step && !crawls)
             return;
@@ -198,7 +210,8 @@ static void step(struct onward *ow, const struct trial *trial, const struct onwa
         contribute(trial, k, role->step);
         onward_sum_add(ow, k, trial->part);
     }
-    if (trial->pause_us > 0)
+    bool pauses = trial->pause_at < 0 || (role->step == trial->pause_at && role->epoch == 1);
+    if (trial->pause_us > 0 && pauses)
         usleep((useconds_t)trial->pause_us);
     int code = onward_sum_end(ow, trial->total);
     if (code != ONWARD_OK && !trial->plain && !trial->alloc)
@@ -234,10 +247,12 @@ static void begin_as_spawned(const struct trial *trial)
                               {trial->spawned_dies_us / 1000000, trial->spawned_dies_us % 1000000}};
     if (!getenv("ONWARD_SPAWNED"))
         return;
-    if (trial->spawned_waits_us > 0) {
+    if (trial->spawned_waits_us > 0 || trial->spawned_held) {
         fputs("trial: a newcomer gets ready\n", stderr);
         usleep((useconds_t)trial->spawned_waits_us);
     }
+    while (trial->spawned_held && read_hold() != NOT_HELD)
+        usleep(LOOK_US);
     if (trial->spawned_dies_us > 0)
         setitimer(ITIMER_REAL, &death, NULL);
 }
@@ -276,6 +291,7 @@ int main(int argc, char **argv)
                           .hang_at = -1,
                           .slow_at = -1,
                           .busy_at = -1,
+                          .pause_at = -1,
                           .exit_at = -1,
                           .vanish_at = -1,
                           .stick_at = -1,
@@ -290,6 +306,9 @@ int main(int argc, char **argv)
     onward_options_init(&options);
     options.subtask_count = trial.subtasks;
     options.step_count = trial.steps;
+    const char *steps = getenv("ONWARD_STEPS"); /* The library prefers it to step_count. */
+    if (steps && *steps)
+        trial.steps = atoll(steps);
     options.wants_finish = trial.finish;
     if (trial.reform_limit_s > 0)
         options.reform_limit_s = trial.reform_limit_s;
