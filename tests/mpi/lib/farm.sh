@@ -25,9 +25,6 @@ kinds() { # TASK SUBTASKS KIND: how many records of it
     "$builddir/journal" "$work/$1/journal" "$2" 2>/dev/null | awk -v k="$3" '$2 == k' | wc -l
 }
 nothing_left() { # PATTERN: no process with it in its command line
-    tries=$((100 * slower))
-    while pgrep -f "$1" >/dev/null; do
-        tries=$((tries - 1)); [ $tries -gt 0 ] || fail "processes are left: $(pgrep -af "$1")"
-        sleep 0.1
-    done
+    comes_true 20 none_runs "$1" || fail "processes are left: $(pgrep -af "$1")"
 }
+none_runs() { ! pgrep -f "$1" >/dev/null; }

@@ -52,7 +52,8 @@ fi
 # Limits only end what hangs, so they grow with the machine's load for each core.
 busy=$(awk -v cores="$(nproc)" '{ n = int(($1 > $4 + 0 ? $1 : $4 + 0) / cores); print (n < 1 ? 1 : n < 8 ? n : 8) }' /proc/loadavg) || busy=1
 slower=$((sanitized * busy))
-limit_s=$((${limit_s:-60} * slower))
+limit_s=$((${limit_s:-120} * slower))
+export ONWARD_DETECT=20 # A starved process must not count as dead. A scenario about silence gives --detect.
 # What the sanitizers found; not that the search for leaks crashed, which that of clang 14 does at times.
 findings() {
     [ ! -d "$reports" ] || grep -rLE 'Tracer caught signal|LeakSanitizer has encountered' "$reports" || true
@@ -90,13 +91,13 @@ launch() {
         "$trial" "$@" </dev/null >"$work/$task.log" 2>&1
 }
 
-# without_ranks PID: ends an mpirun that has had no rank for 10 s: once all of them ended with a failure
+# without_ranks PID: ends an mpirun that has had no rank for 10 s, or longer under load: once all of them ended with a failure
 # it sometimes waits for ever. A launcher would end it; here nobody does.
 without_ranks() {
     idle=0
     while [ $idle -lt 10 ]; do
-        sleep 1
-        if pgrep -P "$(pgrep -P "$1" || echo 0)" >/dev/null; then idle=0; else idle=$((idle + 1)); fi
+        sleep $((2 * slower))
+        if pgrep -P "$(pgrep -P "$1" || echo 0)" >/dev/null; then idle=0; else idle=$((idle + 2)); fi
     done
     : >"$work/hung"
     kill_all "$1"
@@ -120,17 +121,20 @@ start() {
     [ $status != 137 ] || [ -e "$work/hung" ] || [ -e "$ONWARD_DIR/$1/complete.json" ] || fail "$1 did not end in $limit_s s"
 }
 start_in_background() { launch "$@" & }
-# linger STEP: a fault by which a short task crawls from that step on, so that a scenario can kill it in its middle
-linger() { echo "slow=500:worker=0@step=$1"; }
+# linger STEP: faults by which any program crawls from that step on, and stands still 150 steps later, until the scenario kills it
+linger() { echo "slow=500:worker=0@step=$1,stop:worker=0@step=$(($1 + 150))"; }
 
-tree_of() { # PID: it and all below it
-    tree=$1 new=$1
-    while [ -n "$new" ]; do
-        below=
-        for pid in $new; do below="$below $(pgrep -P "$pid" || true)"; done
-        new=$(echo $below) tree="$tree $new"
-    done
-    echo "$tree"
+tree_of() { # PID: it and all below it, parents first
+    ps -e -o pid= -o ppid= | awk -v top="$1" '
+        { children[$2] = children[$2] " " $1 }
+        END {
+            for (tree = level = top; level != ""; tree = tree level) {
+                count = split(level, parents)
+                level = ""
+                for (i = 1; i <= count; i++) level = level children[parents[i]]
+            }
+            print tree
+        }'
 }
 # kill_all PID: SIGKILL to it and all below it, in one call, as the loss of a host does
 kill_all() {
@@ -140,6 +144,14 @@ kill_all() {
 request() { # TASK JSON: as an operator would, by atomic rename
     printf '%s\n' "$2" >"$work/$1/requests/.new"
     mv "$work/$1/requests/.new" "$work/$1/requests/1.json"
+}
+
+# unwrap_python3: a version manager's python3 is a script that costs ten times the start of Python. PATH then has the real one.
+unwrap_python3() {
+    [ "$(head -c 2 "$(command -v python3)" 2>/dev/null)" = '#!' ] || return 0
+    mkdir "$work/.unwrapped"
+    ln -s "$(python3 -c 'import sys; print(sys.executable)')" "$work/.unwrapped/python3"
+    PATH=$work/.unwrapped:$PATH
 }
 
 flip() { # FILE: one bit in its middle

@@ -2,11 +2,11 @@
 # Python has what they need.
 # find_python MODULE...: sets $python to the first Python that has them all
 find_python() {
-    needed=$(echo "$*" | tr ' ' ',')
     for python in python3 /usr/bin/python3; do
-        if "$python" -c "import $needed" 2>/dev/null; then return; fi
+        # An import of PyTorch would take seconds.
+        if "$python" -c 'import importlib.util as u, sys; sys.exit(not all(map(u.find_spec, sys.argv[1:])))' "$@" 2>/dev/null; then return; fi
     done
-    echo "skipped: no Python here has $needed"
+    echo "skipped: no Python here has $(echo "$*" | tr ' ' ,)"
     exit 77
 }
 # find_newest_python MODULE...: the same, but prefers the environment of `scripts/setup --python'
@@ -14,6 +14,7 @@ find_newest_python() {
     python=$(cd "$builddir" && pwd)/pypi/bin/python
     [ -e "$builddir/pypi/installed" ] || find_python "$@"
 }
+unwrap_python3
 programs=$folder
 ONWARD_MPIRUN=$(command -v mpirun)
 ONWARD_LIBRARY=$(cd "$builddir" && pwd)/.libs/libonward.so.0

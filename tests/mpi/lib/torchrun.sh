@@ -11,10 +11,20 @@ outputs=$work/outputs # onward follows these files, and none in a folder called 
 make_folders() { mkdir -p "$CUES" "$outputs/plain"; }
 make_folders
 
-under_torchrun() { # The oracle. A lab begins by emptying $work, so this comes after its start.
+# The oracle. A lab begins by emptying $work, so this comes after its start.
+# It costs three imports of PyTorch, so the build keeps its files for each script, length, PyTorch and processor.
+under_torchrun() {
     make_folders
+    oracle=${python%/"$stack"/bin/python}/tests/mpi/torchrun/oracle.$({
+        cat "$script"; echo "${STEPS:-}"; stat -c '%n %Y' "${python%/bin/python}/installed"; grep -m 2 '^model name\|^flags' /proc/cpuinfo
+    } | cksum | cut -d ' ' -f 1)
+    if [ -d "$oracle" ]; then
+        cp "$oracle"/* "$outputs/plain"
+        return
+    fi
     (cd "$outputs/plain" && CUES=/nonexistent OMP_NUM_THREADS=1 timeout 600 "$python" -m torch.distributed.run --standalone \
         --nproc-per-node 2 "$script" >out 2>"$work/plain.log" </dev/null) || fail "the script fails under torchrun"
+    { cp -r "$outputs/plain" "$oracle.$$" && mv -T "$oracle.$$" "$oracle"; } 2>/dev/null || rm -rf "$oracle.$$"
 }
 is_as_under_torchrun() { # TASK OUTPUT: each line of the files and of the output is there once
     for file in log.0 log.1; do cmp "$outputs/plain/$file" "$outputs/$1/$file" || fail "$1: $file differs"; done
