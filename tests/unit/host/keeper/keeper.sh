@@ -15,7 +15,7 @@ fail() { failures=$((failures + 1)); echo "FAIL: $*: $out"; }
 # start [DIR]: a keeper, which reads descriptor 7 and writes $work/out; its PID is in $kept
 start() {
     rm -f "$work/in"; mkfifo "$work/in"; : >"$work/out"
-    ONWARD_TASK=t ONWARD_DIR=${1:-$work} ONWARD_INCARNATION=2 ONWARD_KEPT=n0/own "$keeper" "$work" 0.5 \
+    ONWARD_TASK=t ONWARD_DIR=${1:-$work} ONWARD_INCARNATION=2 ONWARD_KEPT=n0/own "$keeper" "$work" "${detect_s:-4}" \
         <"$work/in" >"$work/out" 2>&1 &
     kept=$!; pids="$pids $kept"
     exec 7>"$work/in"
@@ -44,7 +44,7 @@ member() {
 }
 lives() { kill -0 "$1" 2>/dev/null || fail "process $1 was killed"; }
 dead() {
-    for _ in $(seq 40); do kill -0 "$1" 2>/dev/null || return 0; wait "$1" 2>/dev/null; sleep 0.05; done
+    for _ in $(seq 600); do kill -0 "$1" 2>/dev/null || return 0; wait "$1" 2>/dev/null; sleep 0.05; done
     fail "process $1 lives"
 }
 mkdir "$work/t"
@@ -86,7 +86,7 @@ dead "$pid"; dead "$new"; lives "$other"; lives "$elsewhere"; lives "$neighbour"
 
 # The launcher is gone: its end of the pipe closes, or it stays silent for 10 s.
 start; daemon 2; kill -TERM "$kept"; order '{"order":"kill","pid":0}' '"killed":0'; lives "$pid"; finish; dead "$pid"
-start; daemon 2; wait "$kept" || fail "the keeper ended with $?"; dead "$pid"
+detect_s=0.5; start; unset detect_s; daemon 2; wait "$kept" || fail "the keeper ended with $?"; dead "$pid"
 start "$work/none"; ask sweep '"before":1'; has '"visible":false'; finish
 # What looks like a segment of MPI goes where no process has it open or mapped for writing. Launchers of tests that run
 # at the same time would remove it as well, so that this part needs a /dev/shm of its own.

@@ -5,7 +5,7 @@ set -u
 work=$(mktemp -d "${TMPDIR:-/tmp}/onward-lines.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 PATH=$work/bin:$(cd "${builddir:-.}" && pwd):$PATH
-export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
+export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 ONWARD_DETECT=20
 unset ONWARD_DIR
 failures=0 starts=0
 mkdir "$work/bin"
@@ -29,7 +29,7 @@ END
 stand_in work <<'END'
 echo "$*${SEED:+ $SEED}" >>"$STORY/runs"
 rm "$STORY/stop.$1${SEED:-}" 2>/dev/null || exit 0
-sleep 0.5; kill -TERM "$(cat "$STORY/pid")"; exec sleep 30
+kill -TERM "$(cat "$STORY/pid")"; exec sleep 600
 END
 
 story() { story=$1; export STORY="$work/$1"; mkdir "$work/$1" && cd "$work/$1" && { echo '#!/bin/sh'; cat; } >slurm_script; }
@@ -41,7 +41,7 @@ allocate() {
     : >runs
     touch -d '1 minute ago' runs requeues
     env SLURM_JOB_ID="$id" SLURM_RESTART_COUNT="$count" SLURM_JOB_START_TIME=$(($(date +%s) - starts)) SLURM_JOB_NODELIST=localhost \
-        SLURM_SUBMIT_DIR="$PWD" SLURM_JOB_NAME=job ENVIRONMENT=BATCH "$@" timeout 60 setsid -w \
+        SLURM_SUBMIT_DIR="$PWD" SLURM_JOB_NAME=job ENVIRONMENT=BATCH "$@" timeout 120 setsid -w \
         sh -c 'echo $$ >pid; touch -d "1 minute ago" pid; export SLURM_TASK_PID=$$; exec sh "$PWD/slurm_script" "an argument"' >out 2>&1 </dev/null
 }
 ran() { [ "$(paste -sd, runs)" = "$1" ] || fail "ran '$(paste -sd, runs)', expected '$1'"; }
@@ -78,7 +78,7 @@ allocate 7 1; ran 'a 2,a 3'; says 'task work-7-2 goes on'; says 'work-7-3 is new
 
 # Parallel lines come in another order. The second one runs on when the first is stopped, and must be stopped too.
 stand_in slow <<'END'
-echo "$SEED $ONWARD_TASK" >>"$STORY/runs"; [ -e "$STORY/hurry" ] || exec sleep 30
+echo "$SEED $ONWARD_TASK" >>"$STORY/runs"; [ -e "$STORY/hurry" ] || exec sleep 600
 END
 story parallel <<END
 [ -e hurry ] && order='2 1' || order='1 2'
@@ -117,7 +117,7 @@ story idle <<END
 exec onward mpirun --requeue -n 1 idle
 END
 stand_in idle <<'END'
-sleep 0.5; kill -USR1 "$(cat pid)"; exec sleep 30
+kill -USR1 "$(cat pid)"; exec sleep 600
 END
 for count in 0 1 2; do allocate 7 $count; done
 says 'saved nothing new in 3 allocations'; requeued 2

@@ -12,7 +12,7 @@ run dies-twice 0; relaunches 2; says 'starting again'; says '2 restarts'
 run dies-always 1 --max-restarts 1; relaunches 1; says 'no restart is left'; state failed
 run dies-always:keeps 1 --max-restarts 0 --mpirun "$ONWARD_MPIRUN" --mpirun-arg --kept; rm "$work/keeps/arguments"
 sed -i 's/--detect=/--detekt=/' "$work/keeps/options.yaml"
-ONWARD_MPIRUN=false STORY=dies-always timeout -k 1 40 "$onward" resume keeps >"$work/out" 2>"$work/err"
+ONWARD_MPIRUN=false STORY=dies-always timeout -k 1 120 "$onward" resume keeps >"$work/out" 2>"$work/err"
 relaunches 0; grep -q -- --kept "$work/keeps/arguments" || fail "keeps: the resume has forgotten options"
 says 'options.yaml: --detekt=.* is left out'
 sed -i 's/restarts=0/restarts=x/' "$work/keeps/options.yaml"
@@ -43,16 +43,7 @@ run slow:stopped-hang 0; silent_about 'step 7'; state complete
 run too-few 69; relaunches 3; says 'fewer workers are left'; state failed
 run too-few:too-few-for-good 69 --max-restarts 0; relaunches 0; says 'fewer workers are left'; state failed
 run too-few-once 0; relaunches 1; says 'fewer workers are left .*: starting again'; state complete
-run silent 0 --detect 0.5; relaunches 1; says 'the controller was silent for 6 s'
 run silent:too-soon 2 --detect 0.05; says 'detect 0.05: expected at least 0.5 s'
-run restores 0 --detect 0.5; relaunches 0; says 'taking in the state of step 5, 3 GB for each worker (from the checkpoint)'
-run restores-for-ever 0 --detect 0.5; relaunches 1; says 'the controller was silent'
-run frozen 0 --detect 1; relaunches 0; says 'on host .* was silent for 1 s and was killed'
-run host-silent 0 --detect 1; relaunches 1; says 'host n3 was silent for 1 s at step 5: starting again'
-run half-silent 0 --detect 1; relaunches 1
-says 'process 77 on host n3) was silent for 1 s and could not be killed'
-run leaves 0 --detect 1; relaunches 0
-run no-member 0 --detect 1; relaunches 0
 run rehearses 0 --inject kill:worker=0@step=3,kill:worker=1@step=9; relaunches 3; silent_about 'did not come'
 run other-incarnation 1 --max-restarts 0; state failed
 run garbage 0

@@ -44,7 +44,6 @@ run hosts:hangs 0 --hosts 'n[0-6]:1' --agent "$agent -x"; used 1 n0:1
 says 'host n1: does not answer'; says 'host n6: does not answer'; says 'going on with 1 of 7 hosts'
 healthy; over host-dies 0; relaunches 1; used 2 n0:1; lost n1; says 'host n1: cannot be reached'
 healthy; over agent-dies 0; relaunches 1; used 2 n0:1; lost n1; says 'the connection to host n1 broke'
-healthy; over keeper-stops 0 --detect 1; relaunches 1; used 2 n0:1; lost n1; says 'host n1 was silent for 1 s'
 # mpirun's daemons start through the keepers, so a restart calls no agent.
 healthy; over daemon 0; relaunches 1; says 'daemon 1 speaks'; says 'daemon 2 speaks'
 [ "$(cat "$work/daemon/daemons")" = "$(printf '7\n7')" ] || fail "daemon: exit statuses $(cat "$work/daemon/daemons")"
@@ -95,7 +94,7 @@ damaged() { # FILE VERB...: the file holds half of what it did, something else, 
         bytes) printf '\377\000\n{' >"$hurt" ;;
         directory) mkdir "$hurt" ;;
         esac
-        timeout 20 "$onward" "$@" >"$work/out" 2>"$work/err"; status=$?
+        timeout 120 "$onward" "$@" >"$work/out" 2>"$work/err"; status=$?
         [ $status = 2 ] || fail "$story ($bad): exit status $status, expected 2"
         [ "$(grep -c "$hurt: " "$work/err")" = 1 ] && [ "$(wc -l <"$work/err")" = 1 ] ||
             fail "$story ($bad): expected one line that names the file"

@@ -7,10 +7,11 @@ srcdir=${srcdir:-.}
 onward=$(cd "${builddir:-.}" && pwd)/onward
 work=$(mktemp -d "${TMPDIR:-/tmp}/onward-supervise.XXXXXX")
 # What a launcher that fails the test left behind must not stay.
-trap 'xargs kill -KILL <"$work/processes" 2>/dev/null; rm -rf "$work"' EXIT
+trap 'cat "$work/processes" "$work"/*/processes 2>/dev/null | xargs kill -KILL 2>/dev/null; rm -rf "$work"' EXIT
 ONWARD_MPIRUN=$(cd "$srcdir/tests/unit/launch/supervise" && pwd)/fake-mpirun
 FAKE_MEMBER=$(cd "${builddir:-.}" && pwd)/tests/unit/launch/supervise/fake_member
 export ONWARD_MPIRUN FAKE_MEMBER ONWARD_DIR="$work"
+export ONWARD_DETECT=20 # A starved process must not count as dead. supervise_silence.sh gives --detect.
 unset ONWARD_LOCAL_DIR
 failures=0 tests=0
 # shellcheck source=tests/mpi/lib/await.sh
@@ -21,7 +22,7 @@ fail() { failures=$((failures + 1)); echo "FAIL: $*"; sed 's/^/    /' "$work/out
 run() {
     story=${1%%:*} task=${1##*:} expected=$2; shift 2
     tests=$((tests + 1))
-    STORY=$story timeout -k 1 40 "$onward" run -n 2 --elastic --task "$task" "$@" -- true \
+    STORY=$story timeout -k 1 120 "$onward" run -n 2 --elastic --task "$task" "$@" -- true \
         >"$work/out" 2>"$work/err"
     status=$?
     [ $status = "$expected" ] || fail "$story: exit status $status, expected $expected"
@@ -48,7 +49,7 @@ refused() {
     expected=$1 text=$2 story="$3 is refused" status=0
     shift 2
     tests=$((tests + 1))
-    timeout -k 1 40 "$onward" "$@" >"$work/out" 2>"$work/err" || status=$?
+    timeout -k 1 120 "$onward" "$@" >"$work/out" 2>"$work/err" || status=$?
     [ $status = "$expected" ] || fail "$story: exit status $status, expected $expected"
     says "$text"
     [ "$(cat "$work/out" "$work/err" | wc -l)" = 1 ] || fail "$story: expected one line"

@@ -8,8 +8,8 @@ run gives-back 0 --max-restarts 1
 
 # Another launcher took the task while this one was cut off: it leaves all of that alone.
 run taken-over 1; relaunches 0; says 'incarnation 9 took over from incarnation 1'
-ONWARD_TASK=taken-hosts ONWARD_INCARNATION=9 sleep 50 & theirs=$!
-ONWARD_TASK=taken-hosts ONWARD_INCARNATION=1 sleep 50 & ours=$!
+ONWARD_TASK=taken-hosts ONWARD_INCARNATION=9 sleep 600 & theirs=$!
+ONWARD_TASK=taken-hosts ONWARD_INCARNATION=1 sleep 600 & ours=$!
 over taken-over:taken-hosts 1; relaunches 0
 kill $theirs || fail "taken-hosts: the other launcher's process was ended"
 ! kill $ours 2>/dev/null || fail "taken-hosts: a process of its own is left"
@@ -37,12 +37,12 @@ if [ -e "$preload" ]; then
     forks xxx over hosts:no-agents 0; used 1 n0:1,n1:1; relaunches 0
 fi
 
-# start STORY: in the background, until its status is there
+# start STORY [FILE]: in the background, until its status is there, or that file of the run directory
 start() {
     story=$1 task=$1 tests=$((tests + 1))
     STORY=$1 "$onward" run -n 2 --elastic --task "$1" -- true >"$work/out" 2>"$work/err" &
     launcher=$!
-    comes_true 40 test -e "$work/$1/status.json"
+    comes_true 40 test -e "$work/$1/${2:-status.json}" || fail "$story: has not started"
 }
 has_ended() { ! ps -o stat= -p "$1" | grep -q '^[^Z]'; } # A zombie has ended, too.
 ended() { # STATUS
@@ -72,18 +72,21 @@ beside deaf-beside; sessions 1
 "$onward" run -n 2 --elastic --task deaf -- true >"$work/out2" 2>&1
 [ $? = 2 ] && grep -q "in use by process $launcher" "$work/out2" || fail "deaf: a second owner"
 # timeout(1) and Slurm send more than one: only a second Ctrl-C kills.
-kill -TERM $launcher; sleep 0.5; kill -TERM $launcher; sleep 0.5; kill -INT $launcher; sleep 1
+has_read_signals() { ! grep -q '^ShdPnd:.*[1-9a-f]' "/proc/$launcher/status"; } # Two pending ones would count as one.
+for signal in TERM TERM INT; do kill -s $signal $launcher; comes_true 40 has_read_signals; done
+sleep 1
 kill -0 $launcher || fail "deaf: ended by a second SIGTERM"
 kill -INT $launcher; ended 143; state stopped
 run unasked:deaf 0
 # Nothing is lost where the program had not opened its task.
-start unopened; kill -TERM $launcher; ended 75; state stopped
+start unopened sizes; kill -TERM $launcher; ended 75; state stopped
 says 'before the program had opened it'
 start mortal; kill -KILL $launcher; wait $launcher 2>/dev/null
 mpirun=$(cat "$work/mortal/mpirun.pid")
 comes_true 40 has_ended "$mpirun" || fail "mortal: mpirun outlived its launcher"
 state interrupted
-for _ in $(seq 400); do [ -n "$(ls "$work/sessions")" ] || break; sleep 0.1; done
+has_no_sessions() { [ -z "$(ls "$work/sessions")" ]; }
+comes_true 40 has_no_sessions
 sessions 0 # Its keeper has tidied up.
 rm -r "$work/mortal"
 start mortal; kill -STOP $launcher; pkill -KILL -P $launcher -x onward-keeper; kill -KILL $launcher; wait $launcher 2>/dev/null

@@ -183,7 +183,7 @@ python3 - <<'END' &
 import fcntl, os, time
 fcntl.lockf(9, fcntl.LOCK_EX)
 open(os.environ["ONWARD_DIR"] + "/held", "w").close()
-time.sleep(60)
+time.sleep(600)
 END
 holder=$!
 until [ -e "$work/held" ]; do sleep 0.05; done

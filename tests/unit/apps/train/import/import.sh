@@ -8,18 +8,16 @@ importer='' failures=0
 trap '[ -z "$importer" ] || kill -KILL "$importer" 2>/dev/null; rm -rf "$work"' EXIT
 
 fail() { failures=$((failures + 1)); echo "FAIL: $*"; sed 's/^/    /' "$work/out" "$work/err"; }
-is_begun() { ls "$work"/out.h5.tmp-* >/dev/null 2>&1; }
+is_begun() { set -- "$work"/out.h5.tmp-*; [ -e "$1" ]; }
 # import SECONDS OPTION...: stopped for so long once it writes
 import() {
     pause_s=$1; shift
     rm -f "$work/out.h5"
-    timeout 60 "$onward" import idx --train "$work/images" "$work/labels" "$@" "$work/out.h5" >"$work/out" 2>"$work/err" &
+    "$onward" import idx --train "$work/images" "$work/labels" "$@" "$work/out.h5" >"$work/out" 2>"$work/err" &
     importer=$!
-    until is_begun || ! kill -0 $importer 2>/dev/null; do :; done
-    if [ "$pause_s" != 0 ]; then
-        stopped=$(pgrep -P $importer)
-        kill -STOP "$stopped"; sleep "$pause_s"; kill -CONT "$stopped"
-    fi
+    # The import runs only in short turns, so it cannot end while this script waits for a core.
+    while kill -STOP $importer && ! is_begun && [ ! -e "$work/out.h5" ] && [ ! -s "$work/err" ]; do kill -CONT $importer; sleep 0.002; done
+    sleep "$pause_s"; kill -CONT $importer
     wait $importer || fail "exit status $?"
     importer=''
 }
