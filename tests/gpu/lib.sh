@@ -31,7 +31,7 @@ started() { [ "$(grep -c . "$work/$1.notes/starts")" = "$2" ] || fail "$1: $(gre
 suffers() {
     victim=$1 word=$2
     shift 2
-    replace=spawn options="--detect 3 --max-restarts 30 --checkpoint 7 ${more:-}" trains "$victim" 3 '' losses.py "$word" "$@"
+    replace=spawn options="--detect 10 --max-restarts 30 --checkpoint 7 ${more:-}" trains "$victim" 3 '' losses.py "$word" "$@"
     started "$victim" $((3 + $# + ${failed_starts:-0}))
     [ -z "$(sort "$work/$victim.notes/steps" | uniq -d)" ] || fail "$victim: a process began a step twice"
     at_most "$victim" groups 1

@@ -59,6 +59,8 @@ for step in range(50):
     x.copy_(torch.randn(8, 16))
     total += train().item()
     time.sleep(float(os.environ.get("PAUSE_S", 0)))
+    if step > 26 and os.path.exists(os.environ.get("TRIAL_END_HELD", "")):  # The stop must come before the end.
+        time.sleep(0.3 * (step - 26))
     if has("dies") and step == 20 and os.environ["TORCHELASTIC_RESTART_COUNT"] == "0":
         os.kill(os.getpid(), signal.SIGKILL)
 report(model, total=total, contexts=double.counts()["contexts"] if double else 0)

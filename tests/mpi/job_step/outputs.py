@@ -13,11 +13,11 @@ def on_cue(cue, command):
 
 torch.manual_seed(0)
 model = torch.nn.Linear(1, 1)
-optimizer = torch.optim.SGD(model.parameters(), 0.01)
 for step in range(STEPS):
-    optimizer.zero_grad()
+    model.zero_grad()
     model(torch.ones(1)).square().backward()
-    optimizer.step()
+    for weight in model.parameters():  # An optimizer would import for seconds.
+        weight.data -= 0.01 * weight.grad
     print("line", step, model.bias.item(), flush=True)
     if step == 5:
         on_cue("a.stop", 'kill "$(cat "$CUES/launcher" 2>/dev/null || echo "$SLURM_TASK_PID")"')

@@ -14,8 +14,8 @@ for step in task:
     if step == 20 and how in ("all", str(task.rank)):
         raise ValueError("a bug\nwith advice in a second line")
     if how == "busy" and step == 20 and task.rank == 0:
-        task.busy(30)
-        time.sleep(4)
+        task.busy(120)
+        time.sleep(13)
     if step == 30 and task.rank == 1 and (how == "stuck" or how == "busy" and not is_thrown):
         is_thrown = True
         task.discard()
