@@ -21,7 +21,8 @@ comes_true() {
 await() { comes_true "$@" 2>/dev/null || { shift; fail "waited in vain for: $*"; }; }
 
 # hold_end: the program trial does not end until release_end. It crawls through its last 60 steps, so it still answers requests.
-#     The steps of the crawl grow. If a test makes many requests, give trial more steps and --held-pause.
+#     The steps of the crawl grow. If a test makes many requests, give trial more steps and --held-pause. A checkpoint or
+#     a hand-over needs that pause too: it is ordered for a step that lies ahead at the pace so far.
 # hold_at STEP: trial waits within that step, until release_end, another hold, or a lost member.
 hold_end() { : >"$TRIAL_END_HELD"; }
 hold_at() { echo "$1" >"$TRIAL_END_HELD.new" && mv "$TRIAL_END_HELD.new" "$TRIAL_END_HELD"; }
