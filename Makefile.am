@@ -222,11 +222,7 @@ tests_sim_supervisor_sim_SOURCES = tests/sim/supervisor/main.c tests/sim/supervi
 tests_sim_transcript_LDADD = libcore.la
 tests_sim_transcript_SOURCES = tests/sim/transcript.c tests/sim/show.c tests/sim/show.h
 
-include tests/mpi/files.mk
-include tests/lab/files.mk
-include tests/slurm/files.mk
-include tests/gpu/files.mk
-include tests/packages/files.mk
+include tests/mpi/programs/files.mk
 include tests/systems/files.mk
 # What some scenarios load before the C library, into programs of others as well: those have no
 # sanitizer in them.
@@ -265,7 +261,8 @@ power_plain_SOURCES = examples/power_plain.c examples/power.h
 
 check_PROGRAMS = trial astray heat journal kept orbits paced parts placed placed_elastic power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
 check_PROGRAMS += gathers habits heavy particles worldly writers
-TESTS = $(sim_tests) $(replay_tests) $(script_tests) $(mpi_tests)
+# `make check' alone runs the tests that need no mpirun. tests/suites.py hands it the scenarios, by tests/suites.txt.
+TESTS = $(sim_tests) $(replay_tests) $(script_tests)
 if HAVE_SCALAPACK
 check_PROGRAMS += bare_blacs grid_large ridge_check solve
 ridge_test_programs = ridge_check solve
@@ -275,10 +272,10 @@ check_PROGRAMS += $(unit_tests)
 TESTS += $(unit_tests)
 endif
 include tests/sim/roll_calls/files.mk
-TEST_EXTENSIONS = .mpi .lab .slurm
+TEST_EXTENSIONS = .mpi .lab .slurm .check
 MPI_LOG_COMPILER = $(SHELL) $(srcdir)/tests/mpi/lib/run
+CHECK_LOG_COMPILER = $(MPI_LOG_COMPILER)
 LAB_LIMIT_S = 3000
-check-lab-quick check-slurm-quick: LAB_LIMIT_S = 900
 LAB_LOG_COMPILER = timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
 SLURM_LOG_COMPILER = timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
 # `onward run' reads standard input, so no test may inherit the caller's.
@@ -294,7 +291,7 @@ AM_TESTS_ENVIRONMENT = exec </dev/null; \
 # ---- targets besides all, check and install ------------------------------------------------------
 # Again in a build directory of its own, with sanitizers: unit tests and simulator, and the scenarios
 # that between them reach most of src/runtime and src/mpi. The others run there, too; it takes long:
-# make check-sanitize-mpi sanitize_mpi_tests='$(mpi_tests)'
+# make check-sanitize-mpi sanitize_mpi_tests=tests/mpi/recovery/spare.mpi
 sanitize_tests = $(sim_tests) $(replay_tests)
 if HAVE_CHECK
 sanitize_tests += $(unit_tests)
@@ -312,50 +309,27 @@ check-sanitize check-sanitize-mpi:
 		--enable-sanitizers --enable-werror CFLAGS='-g1 -O1' CC='$(SANITIZE_CC)' MPICC='$(MPICC)' MPIRUN='$(MPIRUN)')
 	cd sanitize && $(MAKE) check TESTS='$(sanitized)'
 
-# A line for each scenario, the reason if the lab cannot run here, and the totals.
-# As for `make check', an empty RECHECK_LOGS leaves out the scenarios that have a log.
-run_scenarios = test -z "$(RECHECK_LOGS)" || rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
-	test -z '$(lone_logs)' || $(MAKE) --no-print-directory -j1 LAB_LIMIT_S=$(LAB_LIMIT_S) $(lone_logs); \
-	$(MAKE) --no-print-directory -j$(scenario_jobs) LAB_LIMIT_S=$(LAB_LIMIT_S) $(scenario_logs); \
-	sed -n 's/^[a-z_]*: cannot run here/$@: cannot run here/p' $(scenario_logs) | sort -u; \
-	awk '/^:global-test-result:/ { n[$$2]++ } \
-		END { bad = NR ? n["FAIL"] + n["ERROR"] : 1; \
-		printf "%d passed, %d failed, %d skipped\n", n["PASS"], bad, n["SKIP"]; exit bad > 0 }' \
-		$(scenario_logs:.log=.trs)
-# Each has a lab of its own, and waits most of its time.
-scenario_jobs = 2
-check-lab: scenario_logs = $(lab_tests:.lab=.log) $(lab_more_tests:.lab=.log)
-check-lab check-lab-quick: all trial heat heavy journal stencil astray worldly writers $(ridge_test_programs)
-	@$(run_scenarios)
-check-lab-quick: scenario_logs = $(lab_tests:.lab=.log)
+# One part of `scripts/check --all', without its setup.
+check-lab check-slurm check-gpu check-wheel:
+	python3 -B $(srcdir)/tests/suites.py all --build . --part $(@:check-%=%)
 
 # A drill of SOAK_S seconds with faults of all kinds; another SEED gives other times and victims.
 SOAK_S = 1800
 SEED = 1
 soak:
-	@SOAK_S=$(SOAK_S) SEED=$(SEED) $(MAKE) --no-print-directory check-lab-quick \
-		lab_tests=tests/lab/drill.lab LAB_LIMIT_S=$$(($(SOAK_S) * 2 + 240))
+	@SOAK_S=$(SOAK_S) SEED=$(SEED) $(MAKE) --no-print-directory check \
+		TESTS=tests/lab/drill.lab LAB_LIMIT_S=$$(($(SOAK_S) * 2 + 240))
 
 # FAULTS exceptions, hangs, wrong numbers, bad links and so on strike trainings on four hosts.
 soak-sickness:
-	@FAULTS=$${FAULTS:-300} SEED=$(SEED) $(MAKE) --no-print-directory check-lab-quick \
-		lab_tests=tests/soak/sickness.lab LAB_LIMIT_S=86400
+	@FAULTS=$${FAULTS:-300} SEED=$(SEED) $(MAKE) --no-print-directory check \
+		TESTS=tests/soak/sickness.lab LAB_LIMIT_S=86400
 
 # KILLS random processes of tasks are killed, on this machine and on HOSTS of the lab (0: none of it).
 KILLS = 1000
 HOSTS = 0
 soak-kills: all trial stencil kept
 	python3 $(srcdir)/tests/soak/kills.py --build . --kills $(KILLS) --seed $(SEED) --hosts $(HOSTS)
-
-# The same for Slurm's.
-check-slurm: scenario_jobs = 5
-# The tutorial's job must lose a node and recover within its own two minutes, so it runs first and alone.
-check-slurm: lone_logs = tests/slurm/tutorial.log
-check-slurm: scenario_logs = $(slurm_tests:.slurm=.log)
-check-slurm-quick: scenario_jobs = 3
-check-slurm-quick: scenario_logs = $(slurm_quick_tests:.slurm=.log)
-check-slurm check-slurm-quick: all trial heat kept
-	@$(run_scenarios)
 
 # The simulators at full length. The controller runs through many schedules of up to 64 members, and
 # some of 10,000. The supervisor must take each of its transitions.
@@ -408,14 +382,14 @@ include bench/files.mk
 EXTRA_PROGRAMS = $(bench_programs)
 bench: all trial $(bench_programs)
 	MPIRUN='$(MPIRUN)' builddir=. $(SHELL) $(srcdir)/bench/run
-.PHONY: check-systems soak-sickness soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-ranks bench-scale bench-sharded bench-slow bench-job-steps
+.PHONY: check-systems soak-sickness soak-kills check-lab check-slurm check-gpu check-wheel million farm-kills simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-ranks bench-scale bench-sharded bench-slow bench-job-steps
 
 clean-local:
 	rm -rf sanitize fuzz lab-work goodput goodput-venv
 
 EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/launch/supervise/supervise_lib.sh tests/unit/launch/supervise/fake-mpirun tests/unit/launch/supervise/fake-agent tests/data \
-	scripts/bootstrap scripts/build scripts/private scripts/setup scripts/setup-pypi scripts/check scripts/quickstart scripts/check-format \
+	scripts/bootstrap scripts/build scripts/conda-forge scripts/private scripts/setup scripts/setup-pypi scripts/check scripts/quickstart scripts/check-format \
 	scripts/site doc/site/build.py doc/site/references.py doc/site/style.css \
-	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/fuzz/inputs $(mpi_tests) \
-	tests/soak/kills.py tests/soak/patient.py tests/soak/resident.py tests/soak/forward.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/fsdp.sh tests/lab/export_gpt2.py tests/lab/README.md $(lab_tests) $(lab_more_tests) \
-	tests/slurm/slurm tests/slurm/lib.sh $(slurm_tests)
+	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/fuzz/inputs
+EXTRA_DIST += tests/README.md tests/allowed-skips tests/conftest.py tests/suites.py tests/suites.txt tests/codes tests/gpu tests/lab \
+	tests/mpi tests/packages tests/python tests/script tests/slurm tests/soak tests/sources

@@ -55,13 +55,7 @@ check-install:
 	for way in $(WAYS); do case $$way in wheel | conda) $(MAKE) $$way || exit ;; esac; done
 	$(srcdir)/tests/packages/ways '$(abs_builddir)/packages' $(WAYS)
 
-# The wheel in roots that have nothing else, and in the lab's Slurm. It needs root, and the PyTorch of scripts/setup-pypi.
-check-wheel: wheel
-	$(srcdir)/tests/packages/wheel packages pypi/lib/python3*/site-packages
-	@$(MAKE) --no-print-directory check-slurm slurm_tests=tests/slurm/wheel.slurm lone_logs=
-	@$(MAKE) --no-print-directory check-lab-quick lab_tests=tests/lab/other_user_wheel.lab
-
 # The packages in a root directory of their own, as root.
 check-packages:
 	$(srcdir)/tests/packages/check packages
-.PHONY: deb rpm recipes wheel conda check-install check-wheel check-packages
+.PHONY: deb rpm recipes wheel conda check-install check-packages

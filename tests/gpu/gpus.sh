@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2154
 # gpus.sh - what the scenarios on GPUs share, on top of the lib.sh of their kind (README.md).
 gpu_programs=$(cd "$srcdir/tests/gpu/programs" && pwd)
-python=${ONWARD_TEST_PYTHON:-$(cd "$builddir" && pwd)/pypi/bin/python}
+python=$(cd "$builddir" && pwd)/pypi${ONWARD_TEST_STACK:+/$ONWARD_TEST_STACK}/bin/python
 [ -x "$python" ] || { echo "skipped: scripts/setup-pypi has not run"; exit 77; }
 PYTHONPATH=$(cd "$srcdir/python" && pwd) PATH=$(dirname "$python"):$PATH
 export PYTHONPATH PYTHONDONTWRITEBYTECODE=1 CUBLAS_WORKSPACE_CONFIG=:4096:8

@@ -36,19 +36,6 @@ multiprocessing.set_start_method("fork")
 rewriting.compile_followed = functools.lru_cache(None)(rewriting.compile_followed)
 
 
-def pytest_collection_modifyitems(config, items):
-    """With ONWARD_TEST_STRIDE=N, a test with several cases runs its first one and each Nth after that.
-
-    ONWARD_TEST_SHARE=K/N then leaves each Nth of all cases, from the Kth on.
-    """
-    first, shares = map(int, os.environ.get("ONWARD_TEST_SHARE", "0/1").split("/"))
-    stride = int(os.environ.get("ONWARD_TEST_STRIDE", 1))
-    tests = itertools.groupby(items, lambda item: item.function)
-    chosen = [item for _, cases in tests for item in itertools.islice(cases, 0, None, stride)][first::shares]
-    config.hook.pytest_deselected(items=[item for item in items if item not in chosen])
-    items[:] = chosen
-
-
 def pytest_unconfigure():
     gc.unfreeze()
 

@@ -16,7 +16,7 @@ from onward._script import entry
 
 injects = pytest.mark.skipif(not hasattr(sys, "monitoring"), reason="needs sys.monitoring")
 PACKAGE = os.path.dirname(os.path.dirname(entry.__file__)) + os.sep
-SHAPE, SHARES, TOOL = "shapes_hooks.all_hooks", 24, 4
+SHAPE, SHARES, TOOL = "shapes_hooks.all_hooks", 96, 4
 
 # Nothing can stand in for these functions. They choose a branch, pass the script's own operation on, or
 # carry the messages of the member and of loading processes.
@@ -79,7 +79,7 @@ def test_script_outlives_an_error_in_any_function(survey, tmp_path, share):
     expected, names = survey
     assert len(names) > 150
     harmed = []
-    for number, name in enumerate(names[share::SHARES * int(os.environ.get("ONWARD_TEST_STRIDE", 1))]):
+    for number, name in enumerate(names[share::SHARES]):
         made = Task(tmp_path / str(number), SHAPE)
         made.expects_errors, made.prepare = True, breaking(name)
         outcome = made.start()

@@ -1,78 +1,98 @@
 #!/bin/sh
-# scripts/check --all --resume runs what an interruption left, forgets no failure, and refuses other sources.
-# It runs single parts, and fails on a skip that is not listed.
-# The script runs in a repository of its own, in which make and the other tools are doubles.
+# tests/suites.py runs what its table says: by scope, sample, part and company. --resume runs what an interruption has left,
+# forgets no failure, and refuses other sources. A skip that is not listed fails.
+# The script runs in a repository of its own, in which make is a double.
 set -eu
 command -v git >/dev/null || { echo "git is not installed"; exit 77; }
-unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE # A hook of git sets these to the real repository.
+unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE ONWARD_TEST_SAMPLE TESTS_AT_ONCE # A hook of git sets these to the real repository.
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-mkdir -p "$work/scripts" "$work/bin" "$work/build/pypi/bin" "$work/tests" "$work/python"
-cp "${srcdir:-.}/scripts/check" "$work/scripts"
+mkdir -p "$work/bin" "$work/build/tests" "$work/tests"
+cp "${srcdir:-.}/tests/suites.py" "$work/tests"
 cd "$work"
-for tool in scripts/setup scripts/build scripts/check-format scripts/site bin/python3 bin/shellcheck bin/cppcheck build/pypi/bin/lint-imports; do
-    echo '#!/bin/sh' >$tool
-done
 cat >bin/make <<'END'
 #!/bin/sh
-[ "${4:-}" = -k ] || exit 0
-target=$6 result=PASS
-directory=build/tests/${target#check-}
-mkdir -p "$directory"
-if [ "$target" = check-gpu ] && [ ! -e "$directory/early.log" ]; then
-    echo early | tee -a build/targets >"$directory/early.log"
-    echo ":global-test-result: PASS" >"$directory/early.trs"
-fi
-[ ! -e "$directory/test.log" ] || exit 0
-echo "the log of $target" >"$directory/test.log"
-[ "$target" != "${INTERRUPTED:-}" ] || kill -KILL 0
-[ "$target" != "${FAILING:-}" ] || result=FAIL
-[ "$target" != "${SKIPPING:-}" ] || result=SKIP
-echo "$target" >>build/targets
-echo ":global-test-result: $result" >"$directory/test.trs"
+[ "$1" = -k ] || exec echo tests/unit
+for last; do :; done
+for test in ${last#TESTS=}; do
+    name=$(basename "${test%.*}") result=PASS
+    [ "$name" != "${INTERRUPTED:-}" ] || kill -KILL 0
+    [ "$name" != "${FAILING:-}" ] || result=FAIL
+    [ "$name" != "${SKIPPING:-}" ] || result=SKIP
+    printf 'the log of %s\n%s\n' "$name" $result >"tests/$name.log"
+    [ "$2" != -j1 ] || name=$name-alone
+    [ ! -e "$test" ] || name=$name=$(sh "$test")
+    echo "$name" >>ran
+    echo ":global-test-result: $result" >"${test%.*}.trs"
+done
 END
-chmod +x scripts/* bin/* build/pypi/bin/*
-printf '# a reason\n\n^all test: the log of check-slurm\n' >tests/allowed-skips
+chmod +x bin/make
+cat >tests/suites.txt <<'END'
+unit        fast   units  any
+timed.mpi   short  one    alone
+cases.mpi:a ci     one    any      'WORDS=two words'
+host?.lab   ci/2   lab    cluster
+*.mpi       all    one    any
+END
+touch tests/timed.mpi tests/long.mpi tests/host1.lab tests/host2.lab
+echo 'echo "$WORDS,${ONWARD_TEST_SAMPLE:-all}"' >tests/cases.mpi
+printf '# a reason\n\n^all host1: the log of host1\n' >tests/allowed-skips
 echo /build >.gitignore
 commit() { git -c user.name=test -c user.email=test@example.invalid -c commit.gpgsign=false commit -q --allow-empty -m test; }
 git init -q . && git add . && commit
 
 fail() { echo "FAIL: $*"; cat build/output; exit 1; }
-# expect STATUS TARGETS COMMAND...: it ends with that status, and has run those targets
+# expect STATUS TESTS ARGUMENTS [VARIABLE...]: it ends with that status, and has run those tests
 expect() {
-    expected="$1: $2" status=0
-    shift 2
-    : >build/targets
-    PATH=$work/bin:$PATH setsid -w env "$@" >build/output 2>&1 || status=$?
-    seen="$status: $(xargs <build/targets)"
-    [ "$seen" = "$expected" ] || fail "$*: saw '$seen', expected '$expected'"
+    expected="$1: $2" arguments=$3 status=0
+    shift 3
+    : >build/ran
+    # shellcheck disable=SC2086
+    PATH=$work/bin:$PATH setsid -w env "$@" python3 -B tests/suites.py $arguments >build/output 2>&1 || status=$?
+    seen="$status: $(xargs <build/ran)"
+    [ "$seen" = "$expected" ] || fail "$arguments $*: saw '$seen', expected '$expected'"
 }
-first='check check-generated check-slurm check-lab early' rest='check-gpu early check-gpu check-wheel'
+expect 0 unit fast
+expect 0 'unit timed-alone' short SKIPPING=timed
+expect 0 'unit cases-a=two words,7 host1 timed-alone' ci ONWARD_TEST_SAMPLE=7
+grep -q ONWARD_TEST_SAMPLE=7 build/output || fail "the log does not tell how to repeat the sample"
+expect 0 'unit cases-a=two words,8 host2 timed-alone' ci ONWARD_TEST_SAMPLE=8
+expect 2 '' ci ONWARD_TEST_SAMPLE=x
+sample=$((0x$(git rev-parse HEAD | cut -c1-4)))
+expect 0 "unit cases-a=two words,$sample host$((2 - sample % 2)) timed-alone" ci
 
-expect 2 '' scripts/check --all --resume
-expect 0 "$first $rest" scripts/check --all
+first='unit cases-a=two words,all long host1' rest='host2 timed-alone'
+expect 2 '' 'all --resume'
+expect 0 "$first $rest" all ONWARD_TEST_SAMPLE=7
 totals=$(tail -n 1 build/output)
-expect 137 "$first" INTERRUPTED=check-gpu scripts/check --all
-expect 0 "$rest" scripts/check --all --resume
+expect 137 "$first" all INTERRUPTED=host2
+expect 0 "$rest" 'all --resume'
 [ "$(tail -n 1 build/output)" = "$totals" ] || fail "expected the totals of a whole run, $totals"
 
-expect 2 '' scripts/check --all --part none
-expect 1 check-lab SKIPPING=check-lab scripts/check --all --part lab
-expect 0 check-slurm SKIPPING=check-slurm scripts/check --all --part slurm
-expect 0 check-lab scripts/check --all --resume --part lab
-expect 0 "check check-generated early $rest" scripts/check --all --resume
+expect 2 '' 'all --part none'
+expect 1 'host1 host2' 'all --part lab' SKIPPING=host2
+expect 0 'host1 host2' 'all --part lab' SKIPPING=host1
+expect 0 unit 'all --resume --part units'
+expect 0 'cases-a=two words,all long timed-alone' 'all --resume'
 tail -n 1 build/output | grep -q ' 0 failed, 1 skipped' || fail "expected the skip of the first part"
 
-expect 137 "$first" FAILING=check-lab INTERRUPTED=check-gpu scripts/check --all
-expect 1 "$rest" scripts/check --all --resume
-grep -q 'the log of check-lab' build/output || fail "the earlier failure is not shown"
+expect 137 "$first" all FAILING=long INTERRUPTED=host2
+expect 1 "$rest" 'all --resume'
+grep -q 'the log of long' build/output || fail "the earlier failure is not shown"
 
 touch new.c
-expect 2 '' scripts/check --all --resume
+expect 2 '' 'all --resume'
 rm new.c
-echo >>scripts/build
-expect 2 '' scripts/check --all --resume
+echo >>tests/long.mpi
+expect 2 '' 'all --resume'
 git checkout -q .
-expect 1 '' scripts/check --all --resume
+expect 1 '' 'all --resume'
 commit
-expect 2 '' scripts/check --all --resume
+expect 2 '' 'all --resume'
+
+touch tests/new.slurm
+expect 1 '' fast
+grep -q 'no row for tests/new.slurm' build/output || fail "a test without a row is not named"
+rm tests/new.slurm tests/timed.mpi
+expect 1 '' fast
+grep -q 'suites.txt:2: expected a test that exists' build/output || fail "a row without its test is not named"

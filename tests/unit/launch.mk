@@ -112,7 +112,7 @@ tests_unit_launch_detect_test_unheard_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit
 tests_unit_launch_detect_test_unheard_LDADD = libcli.la $(store_test_ldadd)
 script_tests += tests/unit/host/keeper/keeper.sh tests/unit/cli/verbs/complete.sh tests/unit/cli/verbs/help.sh tests/unit/cli/verbs/tidy.sh tests/unit/launch/lsf/lsf.sh tests/unit/launch/pbs/pbs.sh \
 	tests/unit/launch/batch/job_lines.sh tests/unit/launch/slurm/supervise_slurm.sh tests/unit/launch/supervise/supervise.sh \
-	tests/unit/launch/supervise/supervise_hosts.sh tests/unit/launch/supervise/supervise_owner.sh \
+	tests/unit/launch/supervise/supervise_silence.sh tests/unit/launch/supervise/supervise_hosts.sh tests/unit/launch/supervise/supervise_owner.sh \
 	tests/unit/launch/supervise/supervise_waits.sh
 tests_unit_launch_task_test_notify_SOURCES = tests/unit/launch/task/test_notify.c src/launch/task/notify.c
 tests_unit_launch_task_test_notify_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags) \

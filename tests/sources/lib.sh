@@ -1,0 +1,14 @@
+# shellcheck shell=sh
+# lib.sh - what the checks of the sources share. They run in the top folder, and skip if their tool is missing.
+set -eu
+builddir=$(cd "${builddir:-.}" && pwd)
+cd "$(dirname "$0")/../.."
+unset MAKEFLAGS MAKELEVEL # A make in a test must not take on the TESTS of the make that runs it.
+needs() { command -v "$1" >/dev/null || { echo "$1 is not installed"; exit 77; }; }
+with_module() { # MODULE ARGUMENT...: the first python3 that has the module runs it
+    for python in python3 /usr/bin/python3; do
+        if "$python" -c "import $1" 2>/dev/null; then exec "$python" -m "$@"; fi
+    done
+    echo "no Python here has $1"
+    exit 77
+}
