@@ -81,8 +81,8 @@ static inline bool folder_is_older(const char *path, double time_s)
                             own.st_dev == above.st_dev && (double)above.st_ctime < time_s;
     if (parent >= 0)
         close(parent);
-    return folder_has_older_file(fd, time_s, 0, &(int){has_older_parent ? 0 : 2000}) ||
-           has_older_parent;
+    int files_left = has_older_parent ? 0 : 2000;
+    return folder_has_older_file(fd, time_s, 0, &files_left) || has_older_parent;
 }
 
 #endif

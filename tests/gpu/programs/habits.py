@@ -73,7 +73,7 @@ for step in range(50):
     if has("reseeded") and step % 4 == 3:
         torch.manual_seed(step)
     time.sleep(float(os.environ.get("PAUSE_S", 0)))
-    if step > 26 and os.path.exists(os.environ.get("TRIAL_END_HELD", "")):  # The stop must come before the end.
+    if step > 26 and os.path.exists(os.environ.get("TRIAL_END_HELD", "")):  # The stop comes before the end.
         time.sleep(0.3 * (step - 26))
     if has("dies") and step == 20 and os.environ["TORCHELASTIC_RESTART_COUNT"] == "0":
         os.kill(os.getpid(), signal.SIGKILL)

@@ -35,4 +35,5 @@ run_script_tests() { # SECONDS ARGUMENT...: pytest, for tests/script
     shift
     PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 OMP_NUM_THREADS=1 timeout -k 10 "$seconds" env LD_PRELOAD="$(cd "$builddir" && pwd)/.libs/libonward-files.so.0" \
         "$python" -m pytest -q -p no:cacheprovider --basetemp "$outputs/pytest" "$@" >"$work/pytest.log" 2>&1 </dev/null || fail pytest
+    rm -rf "$outputs/pytest" # The tests of the guard leave tracebacks on purpose, and conftest.py has judged all others.
 }

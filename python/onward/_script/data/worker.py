@@ -233,7 +233,8 @@ def _fetch(fetcher: Any, order: Any) -> Any:
     global _worker
     if type(order) is Order:
         # A restore that fails must not go on with other batches.
-        with contextlib.nullcontext() if order.resume or order.draws else guard.SAVING:
+        part: Any = contextlib.nullcontext() if order.resume or order.draws else guard.SAVING
+        with part:
             fetcher.is_ordered = True
             _worker = _worker or _Worker(fetcher)
             _worker.obey(fetcher, order)
