@@ -131,11 +131,15 @@ static void hand_on_progress(const struct supervision *s, bool is_standby)
 {
     char text[32];
     export_number("ONWARD_REACHED_STEP", is_standby ? 0 : s->task.starts.last_step);
-    snprintf(text, sizeof text, "%.3f", s->task.watch.stepped_at_s);
+    /* If the steps came and ended between two looks, the pause counts from the first relaunch. */
+    bool is_seen = s->task.watch.stepped_at_s > 0;
+    bool is_relaunch = s->task.incarnation > s->task.settings->incarnation;
+    snprintf(text, sizeof text, "%.3f",
+             is_seen ? s->task.watch.stepped_at_s : clock_since_1970_s());
     if (is_standby)
         unsetenv("ONWARD_STEPPED_AT");
-    else if (s->task.watch.stepped_at_s > 0)
-        setenv("ONWARD_STEPPED_AT", text, 1);
+    else if (is_seen || (is_relaunch && s->task.starts.last_step > 0))
+        setenv("ONWARD_STEPPED_AT", text, is_seen);
     rehearsal_hand_on(s->task.settings->rundir, s->task.settings->incarnation, s->task.incarnation,
                       s->monitor.disk.problem == 0);
 }
