@@ -45,7 +45,8 @@ static inline bool folder_has_older_file(int fd, double time_s, int depth, int *
     struct stat status;
     DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
     bool is_found = false;
-    for (int descends = 0; folder && descends <= (depth < 8); descends++, rewinddir(folder))
+    const int passes = depth < 8 ? 2 : 1;
+    for (int descends = 0; folder && descends < passes; descends++, rewinddir(folder))
         for (const struct dirent *entry; !is_found && *left > 0 && (entry = readdir(folder));) {
             if (!strcmp(entry->d_name, "..") ||
                 fstatat(fd, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0)

@@ -252,7 +252,7 @@ bool scratch_is_directory(const char *path)
         return false;
     /* A canonical path keeps the links of these two. */
     bool follows = path_below(path, "/proc") || path_below(path, "/dev");
-    return (follows ? stat : lstat)(place, &status) == 0 &&
+    return (follows ? stat(place, &status) : lstat(place, &status)) == 0 &&
            (S_ISDIR(status.st_mode) || fail(ENOTDIR));
 }
 
