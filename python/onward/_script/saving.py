@@ -22,7 +22,7 @@ from .updates import Updates
 
 _LIGHT_SHARE, _LONG_TURN_S = 0.003, 2.0  # of the time for light copies; a longer turn gets one all the same
 _LONG_TURN_SHARE = 0.02  # unless that takes more than this share of it
-_FREE_S, _FREE_FOR_TRIALS_S = 0.25, 30.0  # for light copies, on top of their share
+_FREE_S, _FREE_FOR_TRIALS_S = 1.0, 30.0  # for light copies, on top of their share
 _MOST_UNSAVED_TURNS, _MOST_UNSAVED_STEPS = 30, 16  # A turn without its copy may last as so many long ones.
 _MOST_WHOLE_EXITS = 4
 _WAYPOINTS_OF_STEP = 1024
