@@ -13,7 +13,8 @@ submit lines -N 3 --no-kill <<END
 cd '$work' && onward srun --task lines -N 2 -n 2 sh prints
 END
 await 120 test -s "$work/other" -a -s "$work/printed"
-await_event 120 lines epoch 1
+# A line whose nodes onward has not found yet would take the job back to the queue.
+await 120 file_holds "$work/lines/job_step/layout.json" '.nodes | length == 2'
 touch "$work/lost"
 "$lab" crash "$(cat "$work/other")"
 job_ends 120 "$job" COMPLETED 0:0

@@ -93,7 +93,8 @@ static bool send_whole(int fd, int file, uint64_t bytes)
 }
 
 /* Tries the receiver's addresses until a process accepts the token. An address that leads nowhere
- * costs seconds, so the next copies begin with the one that has answered. */
+ * costs seconds, so the next copies begin with the one that has answered. That holds for a
+ * cancelled order too, since orders may follow each other faster than the search ends. */
 static bool deliver(struct partner_lane *lane, const struct partner_order *order, uint32_t receiver,
                     struct partner_head *head, int file)
 {
@@ -110,9 +111,9 @@ static bool deliver(struct partner_lane *lane, const struct partner_order *order
         bool is_right =
             register_connection(lane, order->number, fd) && await_turn(fd, head, &order->turn);
         bool is_done = is_right && send_whole(fd, file, head->bytes);
-        register_connection(lane, order->number, -1);
+        bool is_cancelled = !register_connection(lane, order->number, -1);
         close(fd);
-        if (is_right)
+        if (is_right || is_cancelled)
             return is_done;
     }
     return false;

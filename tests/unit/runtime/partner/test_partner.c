@@ -190,6 +190,47 @@ START_TEST(who_says_nothing_keeps_nobody_out)
 }
 END_TEST
 
+static int listen_at(uint32_t host, uint16_t *port, int backlog)
+{
+    struct sockaddr_in in = {.sin_family = AF_INET, .sin_port = htons(*port), .sin_addr = {host}};
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    ck_assert_int_eq(bind(fd, (struct sockaddr *)&in, sizeof in), 0);
+    ck_assert_int_eq(listen(fd, backlog), 0);
+    ck_assert_int_eq(getsockname(fd, (struct sockaddr *)&in, &(socklen_t){sizeof in}), 0);
+    *port = ntohs(in.sin_port);
+    return fd;
+}
+
+/* A listener with a full queue stands for an address that leads nowhere. */
+START_TEST(short_steps_do_not_cancel_the_search_for_an_address)
+{
+    enum { STEP_US = 100000 };
+    struct partner_address to = {.count = 2,
+                                 .token = address.token,
+                                 .hosts = {htonl(INADDR_LOOPBACK + 1), htonl(INADDR_LOOPBACK + 2)}};
+    int full = listen_at(to.hosts[0], &to.port, 0), open = listen_at(to.hosts[1], &to.port, 8);
+    struct sockaddr_in in = {
+        .sin_family = AF_INET, .sin_port = htons(to.port), .sin_addr = {to.hosts[0]}};
+    int queued = socket(AF_INET, SOCK_STREAM, 0);
+    ck_assert_int_eq(connect(queued, (struct sockaddr *)&in, sizeof in), 0);
+    bool has_head = false;
+    for (int i = 0; i < LIMIT_S * 1000000 / STEP_US && !has_head; i++) {
+        partner_send(sender, &to, 1, &sent, -1, (struct partner_turn){0});
+        usleep(STEP_US);
+        int fd = accept(open, NULL, NULL);
+        has_head = fd >= 0 && recv(fd, &(char){0}, 1, MSG_DONTWAIT) == 1;
+        if (fd >= 0 && !has_head)
+            partner_cancel(sender); /* A closed connection would count as a refusal. */
+        if (fd >= 0)
+            close(fd);
+    }
+    ck_assert(has_head);
+    close(queued);
+    close(open);
+    close(full);
+}
+END_TEST
+
 /* The workers of a large host send to the only member of a small one: parts of any size. */
 START_TEST(those_who_send_at_once_all_arrive)
 {
@@ -264,6 +305,7 @@ int main(void)
     tcase_add_test(all, sizes_that_no_copy_has_are_refused);
     tcase_add_test(all, what_finds_no_room_is_not_begun);
     tcase_add_test(all, who_says_nothing_keeps_nobody_out);
+    tcase_add_test(all, short_steps_do_not_cancel_the_search_for_an_address);
     tcase_add_test(all, those_who_send_at_once_all_arrive);
     tcase_add_test(all, a_set_of_many_shards_has_arrived_only_with_the_last);
     tcase_add_test(all, the_fastest_interface_comes_first_unless_another_is_preferred);
