@@ -339,19 +339,21 @@ launch_plate() {
     ONWARD_LOCAL_STEPS=${ONWARD_LOCAL_STEPS:-10} start_onward "$task" run --detect $silent_s "$@" -- "$builddir/stencil" $plate 100000000
     launcher=$!
 }
-# plate_ends_well TASK: a stop shows how far it has come. It then completes ten more steps, with the bits of an undisturbed run.
-plate_ends_well() {
+# endless_ends_well TASK REFERENCE: a stop shows how far a task without end has come. It then completes ten more steps,
+# with the bits of an undisturbed run. The function REFERENCE makes that run, of $last_step steps.
+endless_ends_well() {
     lineup_steps "$1"
     "$onward" stop --wait 120 "$1" >"$work/stop.log" 2>&1 || fail "stop $1"
     await_end 60 $launcher
     last_step=$(($(status_of "$1" checkpoint_step) + 10))
-    # shellcheck disable=SC2086
-    "$onward" run -n 1 -q --detect $patient_s --task reference -- "$builddir/stencil" $plate $last_step >"$work/reference.log" 2>&1 ||
-        fail "the reference"
+    "$2" >"$work/reference.log" 2>&1 || fail "the reference"
     in_background "$1-resumed" "$onward" resume --steps $last_step "$1"
     launcher=$!
     ends_well "$1"
 }
+# shellcheck disable=SC2086
+plain_plate() { "$onward" run -n 1 -q --detect $patient_s --task reference -- "$builddir/stencil" $plate "$last_step"; }
+plate_ends_well() { endless_ends_well "$1" plain_plate; } # TASK
 
 # goes_on TASK INCARNATION WORKERS SOURCE: with so many, from local copies or a checkpoint
 goes_on() {

@@ -61,7 +61,7 @@ start_slurm() {
 
 # at_login COMMAND: as root types it there, in $work
 at_login() { on "$login" "$(typed "$@")"; }
-typed() { printf '%s' "cd '$work' && PATH='$job_path' ONWARD_DIR='$work' TRIAL_END_HELD='$TRIAL_END_HELD' $*"; }
+typed() { printf '%s' "cd '$work' && PATH='$job_path' ONWARD_DIR='$work' ONWARD_DETECT=$silent_s TRIAL_END_HELD='$TRIAL_END_HELD' $*"; }
 # as_user COMMAND: the same as the owner of the jobs, who with SLURM_SITE is not root
 as_user() { if [ -n "${SLURM_SITE:-}" ]; then "$slurm" user "$(typed "$@")"; else at_login "$@"; fi; }
 
