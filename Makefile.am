@@ -118,7 +118,8 @@ onward_parts = libruntime.la libonwardmpi.la libstore.la libcore.la libbase.la
 libonward_la_SOURCES =
 libonward_la_LIBADD = libintercept.la $(onward_parts)
 shared_ldflags = $(AM_LDFLAGS) -shared -no-undefined -version-info 0:0:0
-libonward_la_LDFLAGS = $(shared_ldflags) -export-symbols-regex '^(onward|P?MPI)_'
+# libtool passes no run path on from a part. Without it, Python would load the system's libmpi instead of the one of the build.
+libonward_la_LDFLAGS = $(shared_ldflags) $(MPI_LIBS) -export-symbols-regex '^(onward|P?MPI)_'
 include src/world/files.mk
 include src/scalapack/files.mk
 

@@ -2,7 +2,7 @@
 lib_LTLIBRARIES += libonward-block.la
 libonward_block_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags)
 libonward_block_la_LIBADD = libfiles.la libbase.la $(JANSSON_LIBS)
-libonward_block_la_LDFLAGS = $(libonward_world_la_LDFLAGS)
+libonward_block_la_LDFLAGS = $(shared_ldflags) $(world_exports)
 libonward_block_la_SOURCES = \
 	src/block/member_link.c \
 	src/block/member_link.h \

@@ -5,7 +5,8 @@ pkgconfig_DATA += src/world/onward-world.pc
 libonward_world_la_CPPFLAGS = -D_GNU_SOURCE $(libruntime_la_CPPFLAGS)
 libonward_world_la_LIBADD = libfiles.la $(libonward_la_LIBADD)
 # All that is visible stays so, the wrappers of the C library too, but for the calls of onward.h.
-libonward_world_la_LDFLAGS = $(shared_ldflags) -export-symbols-regex '^(onward_world_|[^o]|o[^n])'
+world_exports = -export-symbols-regex '^(onward_world_|[^o]|o[^n])'
+libonward_world_la_LDFLAGS = $(shared_ldflags) $(MPI_LIBS) $(world_exports)
 libonward_world_la_SOURCES = \
 	src/mpi/world_calls.c \
 	src/mpi/world_calls.h \
