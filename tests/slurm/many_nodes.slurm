@@ -12,7 +12,7 @@ MPICH_CC=gcc "$MPICH/mpicc" -O1 -I"$srcdir/include" "$srcdir/tests/mpi/programs/
     -Wl,-rpath,"$builddir/.libs:$MPICH/../lib" -lonward-block || fail "the program cannot be built"
 
 submit many -N "$size" --ntasks-per-node=1 --no-kill <<END
-export UCX_TLS=self,tcp ONWARD_LOCAL_STEPS=1
+export MPIR_CVAR_CH4_NETMOD=ofi FI_PROVIDER=tcp ONWARD_LOCAL_STEPS=1
 onward srun --task many --detect 60 -N $((size - 1)) -n $((size - 1)) --mpi=pmi2 ./heavy 8 '$work/end'
 END
 await_step 400 many 3
@@ -28,7 +28,7 @@ stopped_at=$(status_of many checkpoint_step)
 
 : >"$work/end"
 submit many -N $((size - 1)) --ntasks-per-node=1 --open-mode=append <<END
-UCX_TLS=self,tcp onward resume many
+MPIR_CVAR_CH4_NETMOD=ofi FI_PROVIDER=tcp onward resume many
 END
 job_ends 400 "$job" COMPLETED 0:0
 completed many

@@ -14,7 +14,7 @@ right=$(UCX_TLS=self,sm "$MPICH/mpiexec.hydra" -n 2 "$work/worldly" gentle "$wor
 
 is_saved_and_on() { status_is block '.state == "running" and .step > .checkpoint_step + 3 and .step > '"$1"; }
 submit block -N 3 --ntasks-per-node=1 -c 2 --no-kill <<END
-export UCX_TLS=self,tcp
+export MPIR_CVAR_CH4_NETMOD=ofi FI_PROVIDER=tcp # tally.sh tells why
 onward srun --task block -N 2 -n 2 --mpi=pmi2 ./worldly gentle '$work/hurry'
 END
 await 300 is_saved_and_on 60

@@ -5,6 +5,7 @@
 export SLURM_SITE=1 SLURM_SILENT_S=3000 SLURM_MORE='KillWait=30
 MpiDefault=pmi2'
 
+# The jobs use libfabric. With UCX, MPICH 5.0 sends stray memory behind its address, which now and then overflows Slurm's PMI.
 # start_tallies N: a Slurm with N nodes. `./count TASK [INPUT]' runs the program.
 start_tallies() {
     start_slurm "$1"
@@ -14,7 +15,7 @@ start_tallies() {
     for ranks in 1 2 3; do UCX_TLS=self,sm "$MPICH/mpiexec.hydra" -n $ranks ./tally right.$ranks slow </dev/null; done
     cat >count <<'END'
 #!/bin/sh
-UCX_TLS=self,tcp exec ./tally "$1.steps" "${SLOW:-slow}" $2
+MPIR_CVAR_CH4_NETMOD=ofi FI_PROVIDER=tcp exec ./tally "$1.steps" "${SLOW:-slow}" $2
 END
     chmod +x count
 }

@@ -13,7 +13,8 @@ from compose import LOST_NODE, Composer, Job
 work, partition_count, seeds = Path(sys.argv[1]), int(sys.argv[2]), [int(seed) for seed in sys.argv[3:]]
 variables = {"PATH": os.environ["JOB_PATH"], "PYTHONPATH": os.environ["PYTHONPATH"],
              "PROGRAMS": str(work / "programs"), "PYTHONDONTWRITEBYTECODE": "1", "OMP_NUM_THREADS": "1",
-             "GLOO_SOCKET_IFNAME": "eth0", "UCX_TLS": "self,tcp"}
+             "GLOO_SOCKET_IFNAME": "eth0",
+             "MPIR_CVAR_CH4_NETMOD": "ofi", "FI_PROVIDER": "tcp"}  # ../tally.sh tells why
 slurm_queue = Queue()
 partitions: queue.SimpleQueue[str] = queue.SimpleQueue()
 
