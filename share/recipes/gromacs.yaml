@@ -43,12 +43,13 @@ checks:
     lacks: 'colvar\s*\{'
     or_warn: Colvars keeps its state in the checkpoint, but its own files, such as *.colvars.traj, begin anew or overlap after a restart
   # The first word of a line is an action of PLUMED, or a keyword of the action above.
+  # The work of a bias, as of MOVINGRESTRAINT, begins at 0 in each start.
   - only: "^\\s*(\\S+:\\s+)?(\\S+=\\S*|\\.\\.\\.|NOPBC|COMPONENTS|CALC_RCT|NLIST|\
       UNITS|MOLINFO|WHOLEMOLECULES|FIT_TO_TEMPLATE|WRAPAROUND|GROUP|COM|CENTER|FIXEDATOM|RESTART\\s*$|FLUSH|ENDPLUMED|\
       DISTANCES?|ANGLE|TORSION|POSITION|COORDINATION(NUMBER)?|CONTACTMAP|GYRATION|D?RMSD|(ALPHA|ANTIBETA|PARABETA)RMSD|ALPHABETA|\
       PATHMSD|DIPOLE|ENERGY|VOLUME|CELL|CONSTANT|COMBINE|CUSTOM|MATHEVAL|\
-      (PB)?METAD|(MOVING)?RESTRAINT|(UPPER|LOWER)_WALLS|BIASVALUE|EXTERNAL|PRINT)(\\s|$)"
-    lacks: '\b(WALKERS_\w+|ADAPTIVE=DIFF|ACCELERATION|GRID_RFILES?|RESTART=NO)\b'
+      (PB)?METAD|RESTRAINT|(UPPER|LOWER)_WALLS|BIASVALUE|EXTERNAL|PRINT)(\\s|$)"
+    lacks: '\b(WALKERS_\w+|ADAPTIVE=DIFF|ACCELERATION|CALC_WORK|GRID_RFILES?|RESTART=NO)\b'
     or_refuse: expected an action of PLUMED whose state a restart is known to keep
   - lacks: '\bPRINT\b'
     or_warn: with each restart, PLUMED repeats the header of this file, and the row of the checkpoint's step. It also begins PLUMED.OUT anew

@@ -13,8 +13,10 @@ checks:
   - in: options
     only: '^([^-]|-(in?|l|log|sc|screen|e|echo|v|var|k|kokkos|sf|suffix|pk|package|nc|nocite|c|cite|nb|nonbuf)( |$))'
     or_refuse: expected one simulation, with the usual options
-  - of: '^(run|shell|timer|group|delete_bonds) '
-    only: '^(run \S+( upto| (start|stop|post) \S+| pre yes)*$|shell mkdir |timer( (off|loop|normal|full|sync|nosync))+$|group \S+ (region|type|id|molecule|variable|include|subtract|union|intersect|empty|clear|delete)\b|delete_bonds .* remove)'
+  # read_restart finds anew which atoms are bonded neighbours, while a run keeps those of removed bonds.
+  - of: '^(run|shell|timer|group|delete_bonds|delete_atoms) '
+    only: '^(run \S+( upto| (start|stop|post) \S+| pre yes)*$|shell mkdir |delete_atoms |timer( (off|loop|normal|full|sync|nosync))+$|group \S+ (region|type|id|molecule|variable|include|subtract|union|intersect|empty|clear|delete)\b|delete_bonds .* (remove.* special|special.* remove))'
+    lacks: '^delete_atoms .* bond yes'
     or_refuse: a restart cannot repeat this form of the command
   - of: '^pair_style '
     only: &pairs "^pair_(style|coeff \\S+ \\S+) (hybrid|\

@@ -17,6 +17,8 @@
 #define RECIPE_ARRIVAL_FILE "arrival" /* The repeated setup is over. */
 #define RECIPE_MARK_FILE "mark."      /* and a label: the outputs fit the newest restart. */
 #define RECIPE_STOP_FILE "stop"
+/* The same file, for a code whose ranks pass the news on. Only the first rank then has to look. */
+#define RECIPE_SHARED_STOP_FILE "./" RECIPE_STOP_FILE
 
 enum recipe_plan_text {
     PLAN_PROGRAMS, /* an extended pattern for the name of the code's program */

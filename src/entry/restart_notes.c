@@ -9,6 +9,7 @@
 #include <sys/auxv.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <time.h>
 
 #include "base/job_step.h"
 #include "base/match.h"
@@ -37,7 +38,9 @@ static struct {
     const char *plan[PLAN_TEXTS];
     char binary[PATH_MAX]; /* the last binary file that the code has written */
     bool is_suspended, has_arrived, is_in_summary, has_note_of_stop;
-    long long number; /* of the newest note */
+    bool is_first_rank;
+    long long look_ns; /* when to look for the stop file again */
+    long long number;  /* of the newest note */
     const void *record;
     size_t record_bytes;
 } notes;
@@ -145,8 +148,26 @@ void restart_notes_resume(void)
     onward_files_resume();
 }
 
+/* Hundreds of ranks would ask the file server for a missing name every few milliseconds. */
+static bool skips_look(const char *path)
+{
+    static const long long pause_ns = 100000000;
+    struct timespec now;
+    if (!*notes.folder || !begins_with(path, notes.folder) ||
+        strcmp(path + strlen(notes.folder), RECIPE_SHARED_STOP_FILE) != 0)
+        return false;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    long long now_ns = now.tv_sec * 1000000000LL + now.tv_nsec;
+    if (!notes.is_first_rank || now_ns < notes.look_ns)
+        return true;
+    notes.look_ns = now_ns + pause_ns;
+    return false;
+}
+
 const char *restart_notes_before_open(const char *path, const char *mode)
 {
+    if (path && skips_look(path))
+        return "";
     if (path && (*path != '/' || strpbrk(mode, "wa+")))
         restart_notes_resume();
     if (!notes.pid || *notes.plan[PLAN_RENAMED] || !path)
@@ -274,10 +295,12 @@ __attribute__((constructor)) static void follow_code(int argc, char **argv)
     size_t size = 0;
     const char *step = getenv(JOB_STEP_VARIABLE), *number = step ? strrchr(step, '/') : NULL;
     long length = number ? number - step - (long)sizeof JOB_STEP_FOLDER : 0;
-    if (length <= 0 || length >= (long)sizeof notes.run || !is_first_rank())
+    if (length <= 0 || length >= (long)sizeof notes.run)
         return;
     snprintf(notes.run, sizeof notes.run, "%.*s", (int)length, step);
     snprintf(notes.folder, sizeof notes.folder, "%s/" RECIPE_FOLDER "/", notes.run);
+    if (!(notes.is_first_rank = is_first_rank()))
+        return;
     char *plan = read_own(RECIPE_PLAN_FILE, &size);
     const char *name = plan ? constructor_find_program(program) : "";
     if (!*name || argc < 1 || !recipe_split_texts(plan, size, notes.plan, PLAN_TEXTS) ||

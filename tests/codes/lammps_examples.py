@@ -23,7 +23,7 @@ from pathlib import Path
 ROUNDING, SCATTER = 1e-5, 10  # a relative difference that always passes, and a factor for the control's
 CLOCKS = {"CPU", "T/CPU", "S/CPU", "CPULeft", "%CPU"}
 NETWORK = r"(?m)^\s*(kim[_\s]+query|geturl|mdi|fix\s+\S+\s+\S+\s+(imd|ipi|mdi))\b"
-STOP = r'variable onward_stop equal "is_file\((.*)\)\*\((step\+\d+)<=v_onward_last\)'
+STOP = r'variable onward_seen atom "is_file\((.*?)/\./stop\)"\n.*\n.*\n.*\((step\+\d+)<=v_onward_last\)'
 Thermo = dict[str, list[tuple[float, float]]]  # the steps and values of each column
 
 
@@ -35,7 +35,8 @@ def strike(words: list[str]) -> None:
         return
     if not (case / "stopped.in").exists():
         stop = stops[-1]
-        text = (f'{text[:stop.start()]}print yes file "{stop[1]}" screen no\n{stop[0]}'
+        look = stop[0].replace("/./stop", "/stop")  # onward spares no look at this name.
+        text = (f'{text[:stop.start()]}print yes file "{stop[1]}/stop" screen no\n{look}'
                 f'*({stop[2]}>v_onward_last-v_onward_steps/2){text[stop.end():]}')
         (case / "stopped.in").write_text(text)
     elif not (case / "killed").exists():

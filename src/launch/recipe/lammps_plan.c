@@ -188,6 +188,48 @@ static int plan_coefficients(const struct planner *planner, const struct lammps_
     return code;
 }
 
+/* ---- contacts ---- */
+
+/* A restart file names its pair style near its beginning. */
+static bool has_pair_style(const struct recipe_use *use, const struct lammps_command *box,
+                           const char *style)
+{
+    static char head[1 << 16];
+    char path[PATH_MAX];
+    FILE *file = lammps_find_file(use, box, path) ? fopen(path, "re") : NULL;
+    size_t size = file ? fread(head, 1, sizeof head, file) : 0;
+    if (file)
+        fclose(file);
+    return memmem(head, size, style, strlen(style)) != NULL;
+}
+
+/* LAMMPS saves the friction of granular contacts under a name with the number of pair styles that
+ * it has made before. After a restart, that number is 0. */
+static int check_contacts(const struct recipe_use *use, const struct lammps_plan *plan, size_t at,
+                          struct error *error)
+{
+    const struct lammps_command *commands = plan->input.commands, *style = &commands[at];
+    const char *name = lammps_word(style->words, 1);
+    bool has_history = false, is_first = !begins_with(name, "hybrid"), has_pair = false;
+    for (size_t word = 1; word < json_array_size(style->words); word++)
+        has_history |= fits(style, word, "@(granular|gran/*/history)?(/*)");
+    for (const struct lammps_command *before = commands; before < style; before++) {
+        if (lammps_is(before, "pair_style"))
+            is_first &= !strcmp(lammps_word(before->words, 1), name);
+        else if (lammps_is(before, "read_restart"))
+            is_first &= !has_history || (!has_pair && has_pair_style(use, before, name));
+        else if (lammps_is(before, "clear"))
+            is_first &= !has_pair;
+        has_pair |= fits(before, 0, "@(pair_style|read_restart)");
+    }
+    return !has_history || is_first
+               ? ONWARD_OK
+               : lammps_fault(style,
+                              "a restart would drop the friction of its contacts; expected this as "
+                              "the only pair style, without hybrid",
+                              error);
+}
+
 /* ---- runs ---- */
 
 /* A multiple beyond LAMMPS's range becomes INT_MAX, which no run can stop at. */
@@ -288,7 +330,11 @@ int lammps_plan_make(const struct recipe_use *use, struct lammps_plan *plan, str
     for (size_t at = 0; code == ONWARD_OK && at < plan->input.count; at++)
         code = plan_command(&planner, at);
     json_decref(planner.holding);
-    if (code != ONWARD_OK || find_repeated(plan))
+    bool can_stop = code == ONWARD_OK && find_repeated(plan);
+    for (size_t at = 0; code == ONWARD_OK && at < plan->input.count; at++)
+        if (plan->roles[at].is_repeated && lammps_is(&plan->input.commands[at], "pair_style"))
+            code = check_contacts(use, plan, at, error);
+    if (code != ONWARD_OK || can_stop)
         return code;
     static const char expected[] =
         "expected a `run' of several steps, and of several averages if it has any";

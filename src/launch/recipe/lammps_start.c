@@ -19,6 +19,7 @@
 #define LINE_FILE "\"%s/line.%" PRIx64 "\""
 #define MARK_FILE "%s/" RECIPE_MARK_FILE "%" PRIx64
 #define FINISHED_FILE "finished"
+#define FIRST_WITH_IS_FILE "20210408"
 
 /* A run looks for the stop file every LOOK_STEPS steps, and at least LEAST_LOOKS times. */
 enum { LOOK_STEPS = 20, LEAST_LOOKS = 10 };
@@ -82,7 +83,9 @@ static void write_marks(const struct writer *writer, const struct lammps_role *r
             role->identity);
 }
 
-/* A continued run has the command that removes its sign of arrival. */
+/* Ranks may see the stop file at different steps, and `fix halt' of 2023 and before lets each halt
+ * by itself. So a compute makes them agree. A continued run has the command that removes its sign
+ * of arrival. */
 static void write_run(const struct writer *writer, size_t at, const char *remover)
 {
     const struct lammps_command *command = &writer->plan.input.commands[at];
@@ -94,8 +97,11 @@ static void write_run(const struct writer *writer, size_t at, const char *remove
     if (role->restart_period > 0)
         write_marks(writer, role);
     fprintf(writer->stream,
-            "variable onward_stop equal \"is_file(%s/" RECIPE_STOP_FILE
-            ")*(step+%lld<=v_onward_last)\"\n"
+            "variable onward_seen atom \"is_file(%s/" RECIPE_SHARED_STOP_FILE ")\"\n"
+            "if \"$(version) < " FIRST_WITH_IS_FILE "\" then \"variable onward_seen atom 0\" "
+            "\"print 'onward: warning: a LAMMPS of before April 2021 cannot be asked to stop'\"\n"
+            "compute onward_seen all reduce max v_onward_seen\n"
+            "variable onward_stop equal \"(c_onward_seen>0)*(step+%lld<=v_onward_last)\"\n"
             "fix onward_stop all halt %lld v_onward_stop > 0 error continue message no\n"
             "echo %s\n",
             writer->folder, role->period, (periods > 0 ? periods : 1) * role->period, writer->echo);
@@ -107,7 +113,7 @@ static void write_run(const struct writer *writer, size_t at, const char *remove
     else
         fprintf(writer->stream, "%s\necho none\n", command->written);
     fprintf(writer->stream,
-            "unfix onward_stop\n%s"
+            "unfix onward_stop\nuncompute onward_seen\n%s"
             "if \"$(step) < ${onward_last}\" then \"write_restart '%s/restart.%lld'\" "
             "\"write_dump all custom '" MARK_FILE ".0.*' id modify thresh id < 0\" quit\n"
             "echo %s\n",
@@ -164,6 +170,25 @@ static bool belongs_behind_box(const struct lammps_command *command)
     return begins_with_any(lammps_word(command->words, 0), names);
 }
 
+/* read_restart cuts the box evenly. `balance' prepares a run, and so drops the saved state of each
+ * fix that is not defined yet. Its weights may name what is gone, and fixed cuts fit only as many
+ * ranks. */
+static void write_balance(const struct writer *writer, size_t box, size_t run)
+{
+    static const char *const styles[] = {"shift", "rcb", NULL}, *const ends[] = {"weight", "out",
+                                                                                 NULL};
+    const struct lammps_command *last = &writer->plan.input.commands[run];
+    while (last > &writer->plan.input.commands[box] && !lammps_is(last, "balance"))
+        last--;
+    if (!lammps_is(last, "balance") || !last->is_known ||
+        !is_one_of(lammps_word(last->words, 2), styles))
+        return;
+    for (size_t i = 0;
+         i < json_array_size(last->words) && !is_one_of(lammps_word(last->words, i), ends); i++)
+        fprintf(writer->stream, "%s ", lammps_word(last->words, i));
+    fputc('\n', writer->stream);
+}
+
 /* The outputs count again from where the mark was: before the next step's fixes after a stop, and
  * otherwise behind that step's dumps. */
 static void write_setup(const struct writer *writer, size_t run)
@@ -185,6 +210,7 @@ static void write_setup(const struct writer *writer, size_t run)
         if (holds(writer, at, run, LAMMPS_SETTING) && !writer->plan.roles[at].is_in_restart &&
             (at > box || belongs_behind_box(&commands[at])))
             repeat(writer, at);
+    write_balance(writer, box, run);
     if (!is_stop)
         fprintf(writer->stream,
                 "variable onward_arrival equal %lld+(step>=%lld)*v_onward_last\n"
