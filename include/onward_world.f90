@@ -31,11 +31,12 @@ module onward_world
             import c_funptr
             type(c_funptr), value :: find, move
         end subroutine
-        subroutine onward_world_keep(name, data, size) bind(c)
-            import c_char, c_ptr, c_size_t
+        subroutine onward_world_keep_numbers(name, data, size, width) bind(c)
+            import c_char, c_ptr, c_size_t, c_int
             character(kind=c_char), intent(in) :: name(*)
             type(c_ptr), value :: data
             integer(c_size_t), value :: size
+            integer(c_int), value :: width
         end subroutine
     end interface
 
@@ -78,9 +79,17 @@ contains
 
     subroutine onward_keep_bytes(name, data, bytes)
         character(*), intent(in) :: name
+        type(*), intent(inout), contiguous :: data(..)
+        integer(c_size_t), intent(in) :: bytes
+        call keep_numbers(name, data, bytes, 0_c_int)
+    end subroutine
+
+    subroutine keep_numbers(name, data, bytes, width)
+        character(*), intent(in) :: name
         type(*), intent(inout), target, contiguous :: data(..)
         integer(c_size_t), intent(in) :: bytes
-        call onward_world_keep(trim(name)//c_null_char, c_loc(data), bytes)
+        integer(c_int), intent(in) :: width
+        call onward_world_keep_numbers(trim(name)//c_null_char, c_loc(data), bytes, width)
     end subroutine
 
     subroutine keep_int8(name, data)
@@ -104,25 +113,25 @@ contains
     subroutine keep_float(name, data)
         character(*), intent(in) :: name
         real(c_float), intent(inout), contiguous :: data(..)
-        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+        call keep_numbers(name, data, size(data, kind=c_size_t)*(storage_size(data)/8), 4_c_int)
     end subroutine
 
     subroutine keep_double(name, data)
         character(*), intent(in) :: name
         real(c_double), intent(inout), contiguous :: data(..)
-        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+        call keep_numbers(name, data, size(data, kind=c_size_t)*(storage_size(data)/8), 8_c_int)
     end subroutine
 
     subroutine keep_float_complex(name, data)
         character(*), intent(in) :: name
         complex(c_float), intent(inout), contiguous :: data(..)
-        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+        call keep_numbers(name, data, size(data, kind=c_size_t)*(storage_size(data)/8), 4_c_int)
     end subroutine
 
     subroutine keep_double_complex(name, data)
         character(*), intent(in) :: name
         complex(c_double), intent(inout), contiguous :: data(..)
-        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+        call keep_numbers(name, data, size(data, kind=c_size_t)*(storage_size(data)/8), 8_c_int)
     end subroutine
 
     subroutine keep_logical(name, data)

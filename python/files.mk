@@ -66,6 +66,7 @@ python_files = \
 	python/onward/_script/data/threads.py \
 	python/onward/_script/data/worker.py \
 	python/onward/_script/entry.py \
+	python/onward/_script/errors.py \
 	python/onward/_script/export.py \
 	python/onward/_script/files/__init__.py \
 	python/onward/_script/files/compressed.py \

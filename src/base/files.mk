@@ -26,6 +26,8 @@ libbase_la_SOURCES = \
 	src/base/file_facts.h \
 	src/base/job_files.c \
 	src/base/job_files.h \
+	src/base/nan.c \
+	src/base/nan.h \
 	src/base/texts.c \
 	src/base/texts.h \
 	src/base/stream_files.c \
@@ -43,6 +45,7 @@ libbase_la_SOURCES = \
 	src/base/match.h \
 	src/base/memory.c \
 	src/base/memory.h \
+	src/base/outage.h \
 	src/base/pages.c \
 	src/base/pages.h \
 	src/base/portable.c \

@@ -12,13 +12,13 @@
 struct version {
     /* The group's line in /proc/self/cgroup has this text after the hierarchy number. */
     const char *line;
-    const char *mount, *limit, *usage, *inactive, *active, *private, *shared;
+    const char *mount, *limit, *usage, *inactive, *active, *private, *shared, *events;
 };
 static const struct version versions[] = {
     {":memory:", "/sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes",
-     "total_inactive_file", "total_active_file", "total_rss", "total_shmem"},
+     "total_inactive_file", "total_active_file", "total_rss", "total_shmem", "memory.oom_control"},
     {"::", "/sys/fs/cgroup", "memory.max", "memory.current", "inactive_file", "active_file", "anon",
-     "shmem"},
+     "shmem", "memory.events"},
 };
 
 /* Reads the number after `name` at the start of a line; "" reads the file's first number. Returns
@@ -45,6 +45,12 @@ static bool read_of_group(const char *group, const char *file, const char *name,
     return read_number(path, name, number);
 }
 
+static uint64_t count_in_group(const char *group, const char *file, const char *name)
+{
+    uint64_t count;
+    return read_of_group(group, file, name, &count) ? count : 0;
+}
+
 static void look_at_group(const struct version *version, const char *group, uint64_t host_bytes,
                           struct memory_use *use)
 {
@@ -57,9 +63,13 @@ static void look_at_group(const struct version *version, const char *group, uint
     uint64_t taken = usage > inactive + active ? usage - inactive - active : 0;
     uint64_t room = limit > taken ? limit - taken : 0;
     use->available_bytes = room < use->available_bytes ? room : use->available_bytes;
+    use->shortages += count_in_group(group, "memory.failcnt", "") +
+                      count_in_group(group, "memory.memsw.failcnt", "") +
+                      count_in_group(group, version->events, "oom_kill");
     if (limit > use->limit_bytes)
         return;
-    *use = (struct memory_use){.available_bytes = use->available_bytes, .limit_bytes = limit};
+    use->limit_bytes = limit;
+    use->private_bytes = use->shared_bytes = 0;
     read_of_group(group, "memory.stat", version->private, &use->private_bytes);
     read_of_group(group, "memory.stat", version->shared, &use->shared_bytes);
 }
@@ -73,6 +83,7 @@ static void look_at_groups(const char *root, const struct version *version, cons
     size_t mount_length = strlen(root) + strlen(version->mount);
     if (length < 0 || (size_t)length >= sizeof group)
         return;
+    use->shortages += count_in_group(group, version->events, "oom_kill");
     for (char *end = group + length; end; end = strrchr(group + mount_length, '/')) {
         *end = '\0';
         look_at_group(version, group, host_bytes, use);
@@ -101,7 +112,7 @@ struct memory_use memory_look(const char *root, pid_t pid)
     char line[PATH_MAX];
     uint64_t host_bytes = read_of_host(root, "MemTotal", UINT64_MAX);
     struct memory_use use = {read_of_host(root, "MemAvailable", UINT64_MAX), host_bytes,
-                             read_of_host(root, "AnonPages", 0), read_of_host(root, "Shmem", 0)};
+                             read_of_host(root, "AnonPages", 0), read_of_host(root, "Shmem", 0), 0};
     FILE *file = open_groups(root, pid);
     while (file && fgets(line, sizeof line, file)) {
         line[strcspn(line, "\n")] = '\0';

@@ -17,6 +17,8 @@ struct memory_use {
     uint64_t limit_bytes;
     uint64_t private_bytes; /* the heaps and stacks of all processes */
     uint64_t shared_bytes;  /* the files in memory */
+    /* Rises when any of the groups meets its limit, or the innermost has a kill for memory. */
+    uint64_t shortages;
 };
 /* Looks at the control groups of a process. If pid is 0 or has ended, the caller's count. */
 struct memory_use memory_look(const char *root, pid_t pid);

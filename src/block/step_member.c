@@ -12,8 +12,10 @@
 #include <xxhash.h>
 
 #include "base/digests.h"
+#include "base/outage.h"
 #include "base/say.h"
 #include "base/signal_handler.h"
+#include "base/stack_dump.h"
 #include "block/member_link.h"
 #include "block/mpi_lifetime.h"
 #include "block/part.h"
@@ -53,12 +55,14 @@ static void warn(const char *text)
 
 void member_fail(int status, const char *text)
 {
+    int error = outage_is_fault(errno) ? errno : onward_files_take_error();
     if (!rank.link.counter || (phases_now() >= PHASE_SETUP && !phases_have_member()))
         _exit(status);
     signal_handler_die_if_inside(); /* A crash is a loss, and no failure on purpose. */
-    member_link_say(
-        &rank.link,
-        (struct wire_head){.kind = SCRIPT_FAILS, .code = SCRIPT_ON_PURPOSE, .a = status}, text);
+    member_link_say(&rank.link,
+                    (struct wire_head){
+                        .kind = SCRIPT_FAILS, .code = SCRIPT_ON_PURPOSE, .a = status, .b = error},
+                    text);
     member_link_await_end();
 }
 
@@ -104,6 +108,7 @@ void block_after_init(void)
     phases_check(member_link_open(link, start.rank, start.ranks, &rank.error), &rank.error);
     if (link->socket < 0)
         return;
+    stack_dump_offer();
     rank.step = rank.first_step = link->message.head.a;
     rank.drill_steps = drill_steps ? strtoll(drill_steps, NULL, 10) : 0;
     phases_check(part_restore(&rank.restored, &link->message, &rank.error), &rank.error);
@@ -179,6 +184,7 @@ _Noreturn static void end_drill(void)
  * ranks after a start's first step, so in that step the ranks wait for each other themselves. */
 bool member_end_step(void)
 {
+    (void)onward_files_take_error(); /* The step has got over it. */
     if (++rank.step == rank.drill_steps)
         end_drill();
     if (member_link_may_pass(&rank.link, rank.step)) {
@@ -200,6 +206,13 @@ void member_add(const void *bytes, uint64_t size)
     onward_files_suspend();
     part_add(&rank.writer, bytes, size);
     onward_files_resume();
+}
+
+void member_note_nan(uint64_t items, const char *name)
+{
+    if (items != 0)
+        member_link_say(&rank.link, (struct wire_head){.kind = SCRIPT_NAN, .a = (int64_t)items},
+                        name);
 }
 
 /* All ranks come here, as closing a parallel file needs. */

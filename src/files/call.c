@@ -7,8 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
+#include "base/outage.h"
 #include "files/alias.h"
 #include "files/arrive.h"
+#include "files/files.h"
 #include "files/first_inputs.h"
 #include "files/follow.h"
 #include "files/made_inputs.h"
@@ -316,9 +319,32 @@ static void end_open(const struct call *call, int fd)
         follow_stream_moved(fd, 0);
 }
 
+static _Atomic int noted_errno;
+static _Atomic int64_t noted_ns;
+
+long call_note_result(long result)
+{
+    if (result < 0 && outage_is_possible(errno) && call_is_watched() &&
+        (errno != ENOENT || !outage_is_fault(noted_errno))) {
+        noted_ns = clock_ns();
+        noted_errno = errno;
+    }
+    return result;
+}
+
+int onward_files_take_error(void)
+{
+    static const int64_t recent_ns = 10000000000;
+    int error = noted_errno;
+    if (error)
+        noted_errno = 0;
+    return error && clock_ns() < noted_ns + recent_ns ? error : 0;
+}
+
 void call_end(struct call *call, long result)
 {
     int reason = errno;
+    call_note_result(result);
     if (!call->is_locked)
         return;
     if (result < 0 && call->is_created && !files_are_repeated())

@@ -84,6 +84,8 @@ void call_lock(void);
 bool call_begin(struct call *call, enum intent intent, int directory, const char *path, int flags);
 /* `result` is negative for a failure, and the descriptor for INTENT_OPEN. */
 void call_end(struct call *call, long result);
+/* Returns the result. If that is negative, onward_files_take_error may tell of errno. */
+long call_note_result(long result);
 
 /* Does the whole of renameat2. `next` is the wrapped function. */
 int call_rename(int from_directory, const char *from, int to_directory, const char *to,

@@ -108,6 +108,10 @@ ONWARD_FILES_API void onward_files_resume(void);
 /* Returns the next warning for the user, or NULL. The text is valid until the next call. */
 ONWARD_FILES_API const char *onward_files_warning(void);
 
+/* Returns the errno of a call that has failed in the last seconds, if base/outage.h lists it, or
+ * else 0. The call forgets that error. */
+ONWARD_FILES_API int onward_files_take_error(void);
+
 /* Returns the text of the last error. */
 ONWARD_FILES_API const char *onward_files_text(void);
 

@@ -104,7 +104,7 @@ WRAPPER(int, fclose, FILE *stream)
     int failure = call_stream_closes(stream);
     int result = NEXT(fclose)(stream);
     errno = failure ? failure : errno;
-    return failure ? EOF : result;
+    return (int)call_note_result(failure ? EOF : result);
 }
 
 WRAPPER(int, fseeko, FILE *stream, off_t offset, int whence)
@@ -187,7 +187,7 @@ WRAPPER(ssize_t, write, int fd, const void *bytes, size_t size)
 {
     ssize_t result = call_write(fd, -1, (int64_t)size) ? NEXT(write)(fd, bytes, size) : -1;
     call_written(fd, result, bytes, size);
-    return result;
+    return call_note_result(result);
 }
 
 WRAPPER(ssize_t, writev, int fd, const struct iovec *pieces, int count)
@@ -196,13 +196,14 @@ WRAPPER(ssize_t, writev, int fd, const struct iovec *pieces, int count)
         call_write(fd, -1, total_length(pieces, count)) ? NEXT(writev)(fd, pieces, count) : -1;
     if (result > 0)
         call_written(fd, result, pieces->iov_base, pieces->iov_len);
-    return result;
+    return call_note_result(result);
 }
 
 #define WRITES(type, name, fd, offset, length, parameters, arguments)                              \
     WRAPPER(type, name, LIST parameters)                                                           \
     {                                                                                              \
-        return call_write(fd, offset, (int64_t)(length)) ? NEXT(name) arguments : -1;              \
+        return (type)call_note_result(                                                             \
+            call_write(fd, offset, (int64_t)(length)) ? NEXT(name) arguments : -1);                \
     }
 #define AT_MOST(size) ((size) < INT64_MAX ? (size) : INT64_MAX)
 #define DUPLICATES(name, parameters, arguments)                                                    \

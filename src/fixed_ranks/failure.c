@@ -82,7 +82,8 @@ static void take_error(struct member *member, const struct rank *rank)
 {
     struct onward *ow = member->ow;
     enum news_verdict verdict =
-        news_tell_error(ow, rank->process->rank, rank->error, rank->stage, member->restored_step);
+        news_tell_error(ow, rank->process->rank, rank->error, rank->stage, member->restored_step,
+                        rank->cause > 0 ? rank->cause : 0);
     if (verdict == NEWS_END)
         retries_give_up(ow->run.path, member->retries);
     else if (verdict == NEWS_RESTART && member->retries.attempt == 0)
@@ -116,6 +117,7 @@ bool failure_take_message(struct member *member, struct rank *rank)
     case SCRIPT_FAILS:
         rank->failed_s = clock_now_s();
         rank->stage = member->message.head.code;
+        rank->cause = (int)member->message.head.b;
         snprintf(rank->error, sizeof rank->error, "%.*s", SCRIPT_TEXT_BYTES, member->message.bytes);
         return false;
     case SCRIPT_DIFFERS:
@@ -172,6 +174,17 @@ static const struct rank *await_culprit(struct member *member)
     }
 }
 
+/* Between the setup and the restored step, onward's own restore may be what fails. Status 2 is the
+ * refusal of a changed input. */
+static bool is_early(const struct member *member, const struct rank *rank)
+{
+    if (member->restored_step == 0 || rank->stage == SCRIPT_IN_RESTORE)
+        return member->restored_step > 0 && rank->cause > 0;
+    return rank->stage == SCRIPT_ON_PURPOSE
+               ? !rank->has_arrived && rank->process->result.exit_status != EXIT_USAGE
+               : !rank->has_arrived;
+}
+
 static void tell_end(const struct member *member, const struct rank *rank)
 {
     const struct rank_process *process = rank->process;
@@ -180,7 +193,12 @@ static void tell_end(const struct member *member, const struct rank *rank)
         step_rank_name_end(process->pidfd, process->pid, ended, sizeof ended);
     else
         notice_name_end(process->result.exit_status, process->result.signal, ended, sizeof ended);
-    news_tell_end(member->ow, process->rank, ended, process->result.signal == 0 ? rank->error : "");
+    news_tell_end(member->ow,
+                  &(struct news_end){.rank = process->rank,
+                                     .ended = ended,
+                                     .error = process->result.signal == 0 ? rank->error : "",
+                                     .cause = rank->cause,
+                                     .is_early = is_early(member, rank)});
 }
 
 /* An error before the first step would come again, unless the user expects otherwise. */

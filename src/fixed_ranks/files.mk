@@ -27,5 +27,7 @@ onward_torchrun_SOURCES = \
 	src/fixed_ranks/snapshot_files.c \
 	src/fixed_ranks/snapshot_files.h \
 	src/fixed_ranks/step_counter.h \
+	src/fixed_ranks/weights.c \
+	src/fixed_ranks/weights.h \
 	src/fixed_ranks/step_rank.c \
 	src/fixed_ranks/step_rank.h

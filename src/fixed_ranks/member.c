@@ -94,6 +94,13 @@ static bool may_copy(const struct member *member, const struct rank *rank)
            (outlook.is_each_step || (member->has_room && !gives_way));
 }
 
+/* Returns the next step that no later one can stand in for, or -1. */
+static int64_t find_exact_step(const struct onward *ow)
+{
+    int64_t ordered = worker_checkpoint_step(ow), failed = ow->state->copies.failed_step;
+    return failed > ow->complete_step && (ordered < 0 || failed < ordered) ? failed : ordered;
+}
+
 /* The rank has to ask at the next step that may be saved. While a copy is written, the step of the
  * next one is known only if the interval is fixed. A rehearsed fault needs each step. */
 static void set_limit(const struct member *member, const struct rank *rank)
@@ -103,7 +110,7 @@ static void set_limit(const struct member *member, const struct rank *rank)
     if (!rank->process->counter || !rank->has_stepped || lags || ow->faults)
         return;
     int64_t fixed = copies_outlook(ow).is_each_step ? 1 : ow->options.local_steps;
-    int64_t ordered = worker_checkpoint_step(ow), limit = ow->state->copies.next_step;
+    int64_t ordered = find_exact_step(ow), limit = ow->state->copies.next_step;
     if (rank->file && limit <= ow->complete_step)
         limit = fixed > 0 ? (ow->complete_step / fixed + 1) * fixed : INT64_MAX;
     if (!may_copy(member, rank))
@@ -242,11 +249,13 @@ static void hear_rank(struct member *member, struct rank *rank)
     int32_t kind = rank->awaited == AWAITS_STEP ? SCRIPT_STEP : SCRIPT_SAVED;
     if (rank->process->socket >= 0 && !rank->is_welcomed)
         welcome(member, rank);
-    while (rank_process_receive(member->processes, rank->process, &member->message))
+    while (rank_process_receive(member->processes, rank->process, &member->message)) {
+        weights_take_message(&rank->weights, &member->message);
         if (failure_take_message(member, rank) && member->message.head.kind == kind) {
             (kind == SCRIPT_STEP ? take_question : take_snapshot)(member, rank);
             return;
         }
+    }
     if (rank->process->has_ended && !may_serve(member, rank))
         rank->awaited = AWAITS_NOTHING;
 }
@@ -328,10 +337,10 @@ static struct snapshot_file *take_file(struct member *member, const struct rank 
 static bool may_run_ahead(const struct member *member)
 {
     const struct onward *ow = member->ow;
-    int64_t steps_left = worker_checkpoint_step(ow) - ow->complete_step;
+    int64_t steps_left = find_exact_step(ow) - ow->complete_step;
     if (member->room.is_large)
         return !copies_outlook(ow).is_each_step && (steps_left <= 0 || steps_left > NEAR_STEPS);
-    return (worker_checkpoint_step(ow) < 0 || steps_left > SOON_STEPS) &&
+    return (find_exact_step(ow) < 0 || steps_left > SOON_STEPS) &&
            ow->complete_step - ow->state->copies.begin_step >= SOON_STEPS;
 }
 
@@ -383,7 +392,7 @@ static void serve_rank(struct member *member, struct rank *rank)
     rank->file = step.code == 1 && !member->is_apart ? take_file(member, rank, &target) : NULL;
     rank->awaited = rank->file ? AWAITS_SNAPSHOT : AWAITS_NOTHING;
     rank->holds = rank->file && worker_checkpoint_is_due(ow) && worker_checkpoint_stops(ow);
-    int64_t ordered = worker_checkpoint_step(ow);
+    int64_t ordered = find_exact_step(ow);
     bool is_ordered_soon = ordered >= 0 && ordered <= ow->complete_step + SOON_STEPS;
     raise_to(&member->values[MEET_PLACE], step.b);
     raise_to(&member->values[MEET_NEGATED_PLACE], -step.b);
@@ -507,6 +516,17 @@ static int map_snapshots(struct member *member)
     return ONWARD_OK;
 }
 
+static void look_for_nan(struct member *member)
+{
+    uint64_t found = 0;
+    const char *name = "the weights";
+    for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
+        found |= weights_find_nan(&rank->weights, member->snapshot.ranks[rank->part].part);
+        name = *rank->weights.nan_name ? rank->weights.nan_name : name;
+    }
+    nan_look_note(member->ow, member->ow->complete_step, found, name);
+}
+
 /* Returns whether the snapshots of all ranks make a whole state, which the runtime then has. */
 static bool lend_snapshot(struct member *member, const int64_t values[MEET_COUNT])
 {
@@ -521,6 +541,7 @@ static bool lend_snapshot(struct member *member, const int64_t values[MEET_COUNT
                        (wants_plan && !room_plan(&member->room, &member->team, &member->snapshot));
     if (!is_whole || member->is_over)
         return false;
+    look_for_nan(member);
     /* The snapshot of a large checkpoint is a copy for nothing. */
     if (member->room.is_large && values[MEET_GOES_ON] && !values[MEET_IS_UNVERIFIED] &&
         !values[MEET_IS_SHARD])
@@ -581,6 +602,7 @@ static void release_ranks(struct member *member)
             rank->file->is_handed_out = false;
         rank->file = NULL;
         rank->has_saved = rank->holds = false;
+        weights_clear(&rank->weights);
     }
 }
 

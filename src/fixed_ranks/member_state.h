@@ -7,6 +7,7 @@
 #include "fixed_ranks/retries.h"
 #include "fixed_ranks/room.h"
 #include "fixed_ranks/snapshot.h"
+#include "fixed_ranks/weights.h"
 
 enum { IDLE_NS = 20000000 };
 
@@ -44,6 +45,8 @@ struct rank {
     double failed_s;                   /* when an exception reached the script's top, or 0 */
     char error[SCRIPT_TEXT_BYTES + 1]; /* that exception */
     enum script_stage stage;           /* in which it came */
+    struct weights weights;            /* of the newest snapshot */
+    int cause;                         /* the field b of SCRIPT_FAILS */
     bool is_welcomed, has_arrived, has_stepped;
     bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
 };

@@ -69,28 +69,31 @@ void news_tell_processes(struct onward *ow, const struct rank_processes *all)
 }
 
 /* The answer only shows that the news has arrived before this member's own end. */
-void news_tell_end(struct onward *ow, int32_t rank, const char *ended, const char *error)
+void news_tell_end(struct onward *ow, const struct news_end *end)
 {
     static const double arrival_limit_s = 0.1;
     char host[RUNDIR_HOST_BYTES] = "";
     gethostname(host, sizeof host - 1);
     if (keeper_call_is_possible())
-        json_decref(call_launcher(ow,
-                                  json_pack("{s:s, s:i, s:s, s:s}", "kind", "rank_end", "rank",
-                                            rank, "host", host, "ended", ended),
-                                  error, arrival_limit_s));
+        json_decref(call_launcher(
+            ow,
+            json_pack("{s:s, s:i, s:s, s:s, s:i, s:b, s:b}", "kind", "rank_end", "rank", end->rank,
+                      "host", host, "ended", end->ended, "errno", end->cause > 0 ? end->cause : 0,
+                      "device", end->cause == SCRIPT_OF_DEVICE, "early", end->is_early),
+            end->error, arrival_limit_s));
 }
 
 enum news_verdict news_tell_error(struct onward *ow, int32_t rank, const char *text,
-                                  enum script_stage stage, int64_t restored_step)
+                                  enum script_stage stage, int64_t restored_step, int errno_value)
 {
     const char *value = "", *where = stage == SCRIPT_IN_RESTORE          ? "restore"
                                      : stage == SCRIPT_IN_REPEATED_SETUP ? "setup"
                                                                          : "step";
-    json_t *answer = call_launcher(ow,
-                                   json_pack("{s:s, s:s, s:i, s:I}", "what", "error", "in", where,
-                                             "rank", rank, "step", (json_int_t)restored_step),
-                                   text, answer_limit_s);
+    json_t *answer =
+        call_launcher(ow,
+                      json_pack("{s:s, s:s, s:i, s:I, s:i}", "what", "error", "in", where, "rank",
+                                rank, "step", (json_int_t)restored_step, "errno", errno_value),
+                      text, answer_limit_s);
     json_unpack(answer, "{s:s}", "value", &value);
     enum news_verdict verdict = !strcmp(value, "end")       ? NEWS_END
                                 : !strcmp(value, "restart") ? NEWS_RESTART

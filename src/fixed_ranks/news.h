@@ -26,9 +26,16 @@ enum news_verdict {
 
 /* Tells of an exception that has ended the script, and returns what the launcher makes of it. */
 enum news_verdict news_tell_error(struct onward *ow, int32_t rank, const char *text,
-                                  enum script_stage stage, int64_t restored_step);
+                                  enum script_stage stage, int64_t restored_step, int errno_value);
 
-/* Tells how a rank has failed. `ended` is like "SIGSEGV", or "" if that is unknown. */
-void news_tell_end(struct onward *ow, int32_t rank, const char *ended, const char *error);
+/* How a rank has failed. */
+struct news_end {
+    int32_t rank;
+    const char *ended; /* like "SIGSEGV", or "" if that is unknown */
+    const char *error;
+    int cause;     /* the field b of SCRIPT_FAILS */
+    bool is_early; /* The task has passed that place before. */
+};
+void news_tell_end(struct onward *ow, const struct news_end *end);
 
 #endif

@@ -38,12 +38,16 @@ enum script_message {
     SCRIPT_DIFFERS,      /* They have not; the text; code: 1 if that is a doubt, and no proof yet */
     SCRIPT_RESTART,      /* The script has to start again; the reason */
     SCRIPT_FAILS, /* The script is about to exit with an error, which its peers will follow; what
-                     and where; code: enum script_stage; a: its exit status */
+                     and where; code: enum script_stage; a: its exit status; b: the errno
+                     behind it, SCRIPT_OF_DEVICE, or 0 */
     SCRIPT_WITNESSED, /* The script computes no further witness step. */
     SCRIPT_ENDS,      /* A rank of a job step is about to exit with status 0. Outside of a job step,
                          a script sends this if it has run to its end in spite of SIGTERM. */
-    SCRIPT_COUNTER    /* the file of a struct step_counter. Such a rank sends SCRIPT_STEP only from
-    the limit on, and always waits for SCRIPT_GO after a snapshot */
+    SCRIPT_COUNTER,   /* the file of a struct step_counter. Such a rank sends SCRIPT_STEP only from
+                         the limit on, and always waits for SCRIPT_GO after a snapshot */
+    /* One of these may come before SCRIPT_SAVED. */
+    SCRIPT_WEIGHTS, /* a byte for each blob: the enum nan_format of its weights */
+    SCRIPT_NAN      /* a: the items of the block that hold NaN, by nan_bit; the name of one */
 };
 
 enum script_saved {
@@ -75,6 +79,9 @@ struct script_blob_role {
     uint64_t size, role;
     uint64_t fetched_offset; /* of an omitted blob, in a restore */
 };
+
+/* The error speaks of a GPU, of memory, or of a helper's death, so the host may be at fault. */
+enum { SCRIPT_OF_DEVICE = -1 };
 
 enum script_stage {
     SCRIPT_IN_NEW_STEP,

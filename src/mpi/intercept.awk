@@ -32,7 +32,11 @@ FNR == NR {
             made = argument
         } else if (parameters[i] ~ /MPI_Comm /) {
             parent = parent == "" ? argument : parent
-            argument = "program_comm(" argument ")"
+            # A reduction or a gather may return without its root; see runtime/controller/waits.h.
+            if (name ~ /^(Barrier|Bcast|Allreduce|Allgather|Alltoall|Reduce_scatter|Scatter|Iscatter)/)
+                argument = "program_comm_of_collective(" argument ", \"MPI_" name "\")"
+            else
+                argument = "program_comm(" argument ")"
         }
         arguments = arguments (i > 1 ? ", " : "") argument
     }
@@ -41,7 +45,7 @@ FNR == NR {
     skipped[name] = 1
     call = "next(" arguments ")"
     if (made != "")
-        call = "program_note_derived(" call ", " parent ", " made ")"
+        call = (name == "Comm_dup" ? "program_note_duplicate(" : "program_note_derived(") call ", " parent ", " made ")"
     printf "INTERCEPT(%s, (%s), %s)\n", name, halves[2], call
 }
 

@@ -12,13 +12,17 @@
 extern void Cblacs_gridinit(void) __attribute__((weak, visibility("default")));
 extern void onward_grid_run(void) __attribute__((weak, visibility("default")));
 
+enum { MOST_WORLDS = 8 };
+
 /* The data are static because MPI's functions take no context argument. */
 static struct {
     struct program_listener listener;
     const MPI_Comm *world, *self; /* the lasting replacements, or NULL */
     MPI_Comm team;
     bool in_step, team_is_world;
-    atomic_bool is_intercepted, is_revoked, knows_real_world, has_miscounted, has_derived;
+    atomic_bool is_intercepted, is_revoked, knows_real_world, has_miscounted, has_derived,
+        has_dealt;
+    MPI_Comm worlds[MOST_WORLDS]; /* the setup's duplicates of MPI_COMM_WORLD, or 0 */
 } program;
 
 static struct {
@@ -54,6 +58,11 @@ void program_replace_world(const MPI_Comm *world, const MPI_Comm *self)
 bool program_knows_real_world(void)
 {
     return program.knows_real_world;
+}
+
+bool program_has_dealt_over_world(void)
+{
+    return program.has_dealt;
 }
 
 bool program_has_miscounted(void)
@@ -107,11 +116,40 @@ MPI_Comm program_comm(MPI_Comm comm)
     return is_team ? program.team : comm;
 }
 
+static MPI_Comm *find_world(MPI_Comm comm)
+{
+    for (MPI_Comm *each = program.worlds; each < program.worlds + MOST_WORLDS; each++)
+        if (*each == comm)
+            return each;
+    return NULL;
+}
+
+static bool has_controller(MPI_Comm comm)
+{
+    return !program.world && program.listener.context &&
+           (comm == MPI_COMM_WORLD || find_world(comm));
+}
+
+MPI_Comm program_comm_of_collective(MPI_Comm comm, const char *call)
+{
+    comm = program_comm(comm);
+    if (comm == program.team || !has_controller(comm))
+        return comm;
+    if (!program.in_step) {
+        program.has_dealt |= strstr(call, "catter") != NULL;
+        return comm;
+    }
+    program.listener.awaits_controller(program.listener.context, call);
+    return program.team;
+}
+
 MPI_Comm program_comm_to_count(MPI_Comm comm, bool asks_size)
 {
     if (!program.is_intercepted) /* The transport makes the first such call. */
         program.is_intercepted = true;
     comm = program_comm(comm);
+    if (asks_size && !program.in_step && has_controller(comm))
+        program.has_dealt = true;
     if (comm == MPI_COMM_WORLD && !program.in_step)
         program.knows_real_world = true;
     else if (comm == MPI_COMM_WORLD && asks_size && program.team_is_world)
@@ -133,6 +171,15 @@ static bool is_guarded(MPI_Comm comm)
     int length;
     return PMPI_Comm_get_name(comm, name, &length) == MPI_SUCCESS &&
            strcmp(name, GUARDED_COMM_NAME) == 0;
+}
+
+int program_note_duplicate(int code, MPI_Comm parent, MPI_Comm *made)
+{
+    MPI_Comm *place =
+        code == MPI_SUCCESS && !program.in_step && has_controller(parent) ? find_world(0) : NULL;
+    if (place)
+        *place = *made;
+    return program_note_derived(code, parent, made);
 }
 
 /* Without memory the communicator is not revoked, and the time limit of the change ends a wait. */
@@ -162,6 +209,8 @@ bool program_may_free(MPI_Comm comm)
 {
     if (program_step_is_revoked())
         return false;
+    if (find_world(comm))
+        *find_world(comm) = 0;
     pthread_mutex_lock(&derived.mutex);
     size_t index = find_derived(comm);
     if (index < derived.count)

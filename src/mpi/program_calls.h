@@ -20,6 +20,8 @@ struct program_listener {
     /* An MPI call of a step has failed. `mistake` is MPI's text, or NULL after a loss. */
     void (*fails)(void *context, const char *mistake);
     void (*aborts)(void *context, int status);
+    /* A step would wait for the controller in a collective call. The call gets the team instead. */
+    void (*awaits_controller)(void *context, const char *call);
 };
 
 /* ---- for the runtime ---- */
@@ -32,6 +34,9 @@ void program_end_step(void);
 void program_replace_world(const MPI_Comm *world, const MPI_Comm *self);
 /* Whether the program has asked MPI_COMM_WORLD for its rank or size outside of a step. */
 bool program_knows_real_world(void);
+/* Whether the program has asked for the size of the real world outside of a step, or has scattered
+ * data over it. */
+bool program_has_dealt_over_world(void);
 /* Whether a step has asked for the size of MPI_COMM_WORLD, and got more than the workers. */
 bool program_has_miscounted(void);
 /* Whether the step may be inside of a BLACS that no guard protects. */
@@ -46,11 +51,13 @@ void program_revoke_derived(void);
 
 /* Each returns the communicator that MPI gets in place of the program's. */
 MPI_Comm program_comm(MPI_Comm comm);
+MPI_Comm program_comm_of_collective(MPI_Comm comm, const char *call);
 MPI_Comm program_comm_to_count(MPI_Comm comm, bool asks_size);
 /* Leaves a step's team alone, which must keep its error handler. */
 MPI_Comm program_lasting_comm(MPI_Comm comm);
 /* Takes the result of a call that makes a communicator, and returns `code`. */
 int program_note_derived(int code, MPI_Comm parent, MPI_Comm *made);
+int program_note_duplicate(int code, MPI_Comm parent, MPI_Comm *made);
 /* Returns false if the communicator must be abandoned, because a revoke may be on its way. */
 bool program_may_free(MPI_Comm comm);
 bool program_step_is_revoked(void);

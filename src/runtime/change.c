@@ -59,7 +59,8 @@ static struct change_report report_of(struct onward *ow, int restore_code)
     report.relay.is_forsaken = ow->occupant.is_forsaken;
     report.relay.program = ow->occupant.pid;
     report.relay.departure = ow->occupant.departure;
-    report.signature = ow->dedicated ? 0 : state_signature(ow) + (ow->kept != NULL);
+    report.signature =
+        ow->dedicated ? 0 : checkpoint_signature(ow->arrays, ow->array_count) + (ow->kept != NULL);
     memcpy(report.host, ow->host, sizeof report.host);
     memcpy(report.warning, worker_warning(ow), sizeof report.warning);
     report.restore_code = restore_code;

@@ -81,6 +81,9 @@ static int decide(struct onward *ow, struct onward_role *role)
     enum verify_way way = verify_between_steps(ow);
     if (way != VERIFY_GO || is_doubted) /* the judged shards are copied at the next call */
         return way == VERIFY_STEP ? begin_step(ow, role) : ONWARD_DONE;
+    if (!verify_compare_replicas(ow))
+        return ONWARD_DONE;
+    nan_look_at_arrays(ow);
     worker_checkpoint(ow);
     if (kept_has_shards(ow) ? !rounds_pause(ow) : worker_holds(ow))
         return ONWARD_DONE;

@@ -181,6 +181,7 @@ static void release(struct onward *ow)
     free(ow->heritage.hosts);
     options_release(&ow->options);
     leave_forget_handle();
+    deferred_signals_close();
     free(ow);
 }
 
@@ -236,6 +237,8 @@ int onward_open_sized(MPI_Comm base, const struct onward_options *options, size_
         release(ow);
         return code;
     }
+    if (!getenv("ONWARD_INCARNATION"))
+        deferred_signals_catch_stop();
     leave_watch_finalize(ow);
     step_errors_open(ow);
     if (!ow->spawned && transport_has_fault_tolerance(ow->transport))

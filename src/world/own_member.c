@@ -22,6 +22,7 @@
 #include "runtime/state/own_state.h"
 #include "runtime/state/state.h"
 #include "runtime/verify/verify.h"
+#include "runtime/worker/nan_look.h"
 #include "world/hand_over.h"
 #include "world/libraries.h"
 #include "world/phases.h"
@@ -240,6 +241,11 @@ bool member_begin_loop(void)
 void member_add(const void *bytes, uint64_t size)
 {
     check(own_state_add(world.ow, bytes, size));
+}
+
+void member_note_nan(uint64_t items, const char *name)
+{
+    nan_look_note(world.ow, world.ow->complete_step, items, name);
 }
 
 bool member_end_save(void)

@@ -16,7 +16,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
+#include "base/nan.h"
 #include "base/say.h"
 #include "onward_world.h"
 #include "world/device_memory.h"
@@ -30,6 +33,8 @@ static struct {
     int rank, place;
     pid_t process;
     pthread_t thread;
+    uint64_t nan_items, earlier_nan_items; /* of this save and the one before, by nan_bit */
+    char nan_name[64];
     struct error error;
 } phases;
 
@@ -134,6 +139,9 @@ void phases_end_save(const void **record, size_t *size)
     check(drilled_end_save(member_step(), &phases.error));
     check(outputs_note(member_step(), record, size, &phases.error));
     repeated_output_note(member_step());
+    member_note_nan(phases.nan_items, phases.nan_name);
+    phases.earlier_nan_items = phases.nan_items;
+    phases.nan_items = 0;
     outputs_warn();
 }
 
@@ -192,7 +200,23 @@ bool onward_world_loads(void)
     return phases.items.next != NULL;
 }
 
+/* An item's bit follows from its name, because the number of items may change. */
+static void look_for_nan(const char *name, const void *bytes, size_t size, int width)
+{
+    uint64_t bit = nan_bit(XXH64(name, strlen(name), 0));
+    if ((width != NAN_FLOAT32 && width != NAN_FLOAT64) || !nan_is_in(bytes, size, width))
+        return;
+    if (!(phases.earlier_nan_items & bit) || !*phases.nan_name)
+        snprintf(phases.nan_name, sizeof phases.nan_name, "%s", name);
+    phases.nan_items |= bit;
+}
+
 void onward_world_keep(const char *name, void *data, size_t size)
+{
+    onward_world_keep_numbers(name, data, size, 0);
+}
+
+void onward_world_keep_numbers(const char *name, void *data, size_t size, int width)
 {
     bool loads = phases.now == PHASE_LOADING, is_in_block = loads || phases.now == PHASE_SAVING;
     if (!is_in_block || !name || !*name || (!data && size > 0) || size > PTRDIFF_MAX)
@@ -208,6 +232,7 @@ void onward_world_keep(const char *name, void *data, size_t size)
         member_add(name, strlen(name) + 1);
         member_add(&(uint64_t){size}, sizeof(uint64_t));
         member_add(bytes, size);
+        look_for_nan(name, bytes, size, width);
         drilled_note_item(member_step(), name, bytes, size);
     }
     device_memory_close(data, bytes, size, loads);

@@ -50,6 +50,8 @@ bool member_begin_loop(void);
 bool member_end_step(void);
 bool member_end_save(void);
 void member_add(const void *bytes, uint64_t size);
+/* Takes the items of this save that hold NaN, and the name of one. */
+void member_note_nan(uint64_t items, const char *name);
 
 /* The program calls MPI_Finalize, which ends a step if it has reached the block. */
 void member_end_loop(bool ends_step);

@@ -16,7 +16,7 @@ import sys
 import types
 from typing import Any, Callable, List, Tuple
 
-from . import files, guard, job_step, member, preload, rewriting, submitted
+from . import errors, files, guard, job_step, member, preload, rewriting, submitted
 from .start import Start
 
 _HELPERS = {"--translate": "launchers", "--export": "export"}
@@ -74,7 +74,7 @@ def _run(start: Start, words: List[str]) -> None:
     except BaseException as error:
         start.end(1)
         error.__traceback__ = _without_own_frames(error.__traceback__)
-        sys.excepthook(type(error), error, error.__traceback__)
+        errors.show(start.run, error)
         sys.exit(1)
     start.end(0)
 

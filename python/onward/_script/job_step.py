@@ -17,7 +17,7 @@ import time
 from typing import Any, Callable, ContextManager, Dict, List, NoReturn, Optional
 
 from .._runtime import step_ranks, wire
-from . import files, guard, member
+from . import errors, files, guard, member
 
 OPTION = "--job-step"
 _PARENT, _PROCESS = "ONWARD_PARENT", "ONWARD_PROCESS"
@@ -202,7 +202,7 @@ class StepMember(member.Member):
         def exit_and_show(status: Any = None) -> NoReturn:
             error = sys.exc_info()[1]
             if status and isinstance(error, Exception) and os.getpid() == self._pid:
-                sys.excepthook(type(error), error, error.__traceback__)
+                errors.show(self._process.run, error)
             plain(status)
 
         vars(sys)["exit"] = exit_and_show
@@ -218,9 +218,9 @@ class StepMember(member.Member):
             self._process.show_to_children(True)
         return self.is_connected
 
-    def say(self, kind: int, text: str, code: int = 0, a: int = 0) -> None:
+    def say(self, kind: int, text: str, code: int = 0, a: int = 0, b: int = 0) -> None:
         if self.is_connected or kind != member.WARNING or self._has_reported:
-            super().say(kind, text, code, a)
+            super().say(kind, text, code, a, b)
             return
         if os.getpid() != self._pid:
             text, code = (f"{self._process.program} trains in a process that it has forked, so onward saves "

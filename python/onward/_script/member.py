@@ -10,13 +10,14 @@ import sys
 import time
 from typing import Any, Dict, Iterator, List, NoReturn, Optional, Tuple
 
-from .._runtime import failure
 from .._runtime.wire import HEAD, connect_to_own_user
+from . import errors
 from .snapshot import TARGET, Target
 
 VERSION = 2
 WELCOME, GO, SAVE, WITNESS = 1, 2, 3, 4
 ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED, ENDS = range(16, 27)
+WEIGHTS = 28
 IN_NEW_STEP, IN_REPEATED_SETUP, IN_RESTORE, ON_PURPOSE = range(4)  # where a script fails
 RUNS_AHEAD, CAN_SAVE, CANNOT_SAVE = range(3)
 SAVED_NOTHING, SAVED_STATE, SAVED_TABLE, FOUND_NO_ROOM = range(4)
@@ -98,9 +99,9 @@ class Member:
         except OSError:
             self.lose()
 
-    def say(self, kind: int, text: str, code: int = 0, a: int = 0) -> None:
+    def say(self, kind: int, text: str, code: int = 0, a: int = 0, b: int = 0) -> None:
         data = text.encode(errors="replace")[:_TEXT_BYTES].decode(errors="ignore").encode()
-        self.send(kind, a, code=code, data=data)
+        self.send(kind, a, b, code, data)
 
     def name_unsaved(self, text: str) -> None:
         """Warns of something that a restart would miss. The task's status and last line repeat the text."""
@@ -111,8 +112,8 @@ class Member:
         error = sys.exc_info()[1]
         if isinstance(error, SystemExit) and error.__context__:  # as torch.multiprocessing ends a process
             error = error.__context__
-        where = failure.place_in_program(error)
-        self.say(FAILS, f"the script raises {type(error).__name__}{where}", self.stage, exit_status)
+        self.say(FAILS, f"the script raises {type(error).__name__}{errors.place(error)}", self.stage,
+                 exit_status, errors.cause(error))
 
     def fail_restore(self, text: str) -> NoReturn:
         """Ends this start after an error in onward's own code, which the script must not catch."""

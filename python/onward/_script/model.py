@@ -6,14 +6,17 @@ from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
 
 import torch
 
+from .._runtime.wire import MOST_BYTES
 from .._torch import torch_private
 from .._values import frozen_file
 from .._variables import memory
 from .._variables.capture import Capture
+from .snapshot import FIRST_DATA
 
 _WRAPPERS = re.compile(r"\b(_orig_mod|_checkpoint_wrapped_module|_fsdp_wrapped_module|_forward_module)\.")
 _PARALLEL = ("DistributedDataParallel", "DataParallel", "DeepSpeedEngine")
 _PIECE_BYTES = 1 << 26
+_FORMATS = {torch.bfloat16: 1, torch.float16: 2, torch.float32: 4, torch.float64: 8}  # src/base/nan.h
 
 
 def _unwrap(module: Any) -> Any:
@@ -87,6 +90,20 @@ def index(capture: Capture, updated: Set[int]) -> Dict[str, Any]:
                 else None
             )
     return found
+
+
+def mark_weights(capture: Capture, weights: List[Any]) -> bytes:
+    """Returns the bytes of SCRIPT_WEIGHTS. Gradients are left out: mixed precision lets them overflow."""
+    formats = {}
+    if not weights:  # The script updates them without an optimizer.
+        weights = [each for _, model in _find_trained(capture, set())
+                   for _, each, is_buffer in _tensors(model) if not is_buffer]
+    for piece, _, _ in map(_locate, weights):
+        key = piece.untyped_storage()._cdata if memory.has_storage(piece) else 0
+        storage = capture.storages.get(key, ())
+        if len(storage) > 2:
+            formats[FIRST_DATA + storage[2]] = _FORMATS.get(piece.dtype, 0)
+    return bytes(formats.get(each, 0) for each in range(min(max(formats, default=-1) + 1, MOST_BYTES)))
 
 
 def write_frozen(capture: Capture, tensors: Dict[str, Any], run: str, rank: int, ranks: int) -> None:

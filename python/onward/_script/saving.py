@@ -165,7 +165,9 @@ class Saver:
             copy, capture = self._state.copy(self._place.stack[-1], False)
             if capture.is_untimely:
                 return member.SAVED_NOTHING
-            tensors = model.index(capture, set(map(id, self._updates.weights())))
+            weights = list(self._updates.weights())
+            tensors = model.index(capture, set(map(id, weights)))
+            self._start.member.send(member.WEIGHTS, data=model.mark_weights(capture, weights))
             if not self._has_frozen:
                 begin_ns -= time.monotonic_ns()
                 model.write_frozen(capture, tensors, self._start.run, self._start.rank, self._start.ranks)

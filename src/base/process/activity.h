@@ -12,6 +12,13 @@ enum activity {
     ACTIVITY_MOVES_DATA /* A process read or wrote 64 KiB a second. */
 };
 
+/* The kernel adds the numbers of a reaped child to those of its parent. */
+struct activity_sample {
+    pid_t pid;
+    double processor_s, bytes;
+    double main_processor_s, main_bytes; /* of the main thread alone */
+};
+
 struct activity_meter {
     struct activity_sample *samples; /* one for each process at the last look */
     int count;
@@ -22,6 +29,12 @@ struct activity_meter {
  * which begins zeroed. The first look gives ACTIVITY_NONE. The helpers of onward and MPI do not
  * count. */
 enum activity activity_look(struct activity_meter *meter, pid_t root);
+/* Looks at the roots too, and counts each byte that a main thread has moved. Returns -1 if there
+ * was any work but the computing of the roots' main threads. Otherwise moves the roots that have
+ * computed to the front of the list, and returns their number. The first look gives 0. */
+int activity_find_busy_roots(struct activity_meter *meter, pid_t *roots, int root_count);
+/* The next look leaves out what this process's main thread has moved so far. */
+void activity_overlook_writes(struct activity_meter *meter, pid_t pid);
 void activity_clear(struct activity_meter *meter);
 
 struct activity_flow {

@@ -6,5 +6,7 @@ libbase_la_SOURCES += \
 	src/base/process/captured_command.h \
 	src/base/process/child.c \
 	src/base/process/child.h \
+	src/base/process/detached.c \
+	src/base/process/detached.h \
 	src/base/process/descendants.c \
 	src/base/process/descendants.h

@@ -21,6 +21,7 @@
 #include "launch/supervise/rehearsal.h"
 #include "launch/task/notify.h"
 #include "store/rundir/health_record.h"
+#include "store/rundir/nan_record.h"
 #include "store/rundir/rundir_completion.h"
 #include "store/rundir/script_record.h"
 
@@ -119,6 +120,20 @@ static void add_unsaved(const struct rundir *rundir, char *text, size_t text_byt
     json_decref(texts);
 }
 
+/* More steps would only spend the user's allocation. */
+static bool add_nan(const struct rundir *rundir, struct supervise_result *result, char *text,
+                    size_t text_bytes)
+{
+    struct words words = {text, strlen(text), text_bytes};
+    int64_t step = nan_record_load(rundir_path(rundir)).step;
+    if (step == 0)
+        return false;
+    words_add(&words, "; warning: the state holds NaN since step %lld%s", (long long)step,
+              batch_now() && result->exit_code != 0 ? ", so the job is not requeued" : "");
+    result->cannot_go_on = true;
+    return true;
+}
+
 /* With fixed ranks each failure has had its line, so only a quarantine is repeated. */
 static void tell_suspects(const struct rundir *rundir, bool has_fixed_ranks)
 {
@@ -130,6 +145,38 @@ static void tell_suspects(const struct rundir *rundir, bool has_fixed_ranks)
             say("%s", progress_reason(health_record_describe(json_array_get(suspects, i), line), "",
                                       has_fixed_ranks, text));
     json_decref(suspects);
+}
+
+/* Returns true if a signal, the job's time limit, an outage or a loss of hosts cut the task short.
+ * A task ended by `onward stop' is not requeued. */
+static bool has_more_to_do(const struct supervise_result *result, int exit_code)
+{
+    if (result->cannot_go_on)
+        return false;
+    if (result->signal || result->has_outage)
+        return exit_code != 0;
+    if (result->program_status == exit_code)
+        return false;
+    return exit_code == EXIT_TOO_FEW || (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
+}
+
+static bool needs_fix(const struct supervise_result *result)
+{
+    return !strcmp(result->state, "failed") && !result->has_outage && !result->hosts_lost;
+}
+
+static void tell_how_to_go_on(const struct supervise_result *result,
+                              const struct task_record *record, bool is_resumable)
+{
+    if (result->status.checkpoint_step > 0 && task_kind_of(record)->has_user_program &&
+        result->status.step_count < RUNDIR_ENDLESS_STEPS)
+        say("step %lld is saved; `onward resume %s' goes on from there%s",
+            (long long)result->status.checkpoint_step, record->task,
+            needs_fix(result) ? ". After a fix that changes the program's build or its inputs, add "
+                                "--if-changed go-on"
+                              : "");
+    else if (is_resumable)
+        say("`onward resume %s' goes on with it", record->task);
 }
 
 int ending_report(const struct launch_options *options, struct supervise_result *result,
@@ -162,14 +209,25 @@ int ending_report(const struct launch_options *options, struct supervise_result 
         .hosts_lost = result->hosts_lost,
         .has_fixed_ranks = start_is_world(record)};
     progress_end_line(&end, text, sizeof text);
+    size_t plain_length = strlen(text);
+    if (*result->memory_kill && !strcmp(result->state, "failed"))
+        words_add(&(struct words){text, plain_length, sizeof text}, "; %s", result->memory_kill);
     add_doubt(rundir, text, sizeof text);
     add_unsaved(rundir, text, sizeof text);
+    bool has_nan = add_nan(rundir, result, text, sizeof text);
     if (!options->quiet)
         tell_suspects(rundir, end.has_fixed_ranks);
     if (result->exit_code != 0) {
-        fprintf(stderr, "onward: %s\n", text); /* say() would cut the line short. */
-        if (is_resumable)
-            say("`onward resume %s' goes on with it", task);
+        bool is_requeued =
+            options->requeue && batch_now() && has_more_to_do(result, result->exit_code);
+        /* The warning of NaN has said how to go back. A bug's cause is the very last line. */
+        bool advises = !is_requeued && !has_nan, is_bug = needs_fix(result) && !is_resumable;
+        if (advises && is_bug)
+            tell_how_to_go_on(result, record, false);
+        if (!is_requeued || strlen(text) > plain_length || !next_job_tells_all(result))
+            fprintf(stderr, "onward: %s\n", text); /* say() would cut the line short. */
+        if (advises && !is_bug)
+            tell_how_to_go_on(result, record, is_resumable);
         return result->exit_code;
     }
     return options->quiet ? finish_output(0) : print_line(record, text, 0);
@@ -257,19 +315,6 @@ bool ending_is_there(const struct launch_options *options, const struct rundir *
              completion.step == 1 ? "" : "s", place);
     *exit_code = print_line(record, text, result.exit_code);
     return true;
-}
-
-/* Returns true if a signal, the job's time limit or a loss of hosts cut the task short. A task
- * ended by `onward stop' is not requeued. */
-static bool has_more_to_do(const struct supervise_result *result, int exit_code)
-{
-    if (result->cannot_go_on)
-        return false;
-    if (result->signal)
-        return exit_code != 0;
-    if (result->program_status == exit_code)
-        return false;
-    return exit_code == EXIT_TOO_FEW || (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
 }
 
 /* Without progress, each further job would end like this one. A launcher that took over has seen

@@ -29,10 +29,13 @@ static bool ends_with_job; /* The user has not chosen, and this verb does not re
 static const double least_run_s = 20, others_limit_s = 120, kill_limit_s = 30, look_s = 0.1,
                     patient_look_s = 5;
 
+/* After an outage the next allocation begins no sooner. */
+static const double outage_delay_s = 1800;
+
 static const struct job_line *line;
 static struct job_book book; /* the line's, also after a takeover */
 static double begin_s;
-static bool ends_script;
+static bool ends_script, has_told_all;
 
 /* ---- at the start ---- */
 
@@ -207,19 +210,46 @@ static void await_other_lines(const struct rundir *own, bool stops)
     json_decref(entries);
 }
 
+/* Slurm's answer changes once the job is requeued, so the first one stays. */
+static enum batch_preemption find_preemption(void)
+{
+    static bool is_known;
+    static enum batch_preemption preemption = PREEMPTION_NONE;
+    if (!is_known && batch_now()->find_preemption)
+        preemption = batch_now()->find_preemption();
+    if (preemption != PREEMPTION_HAS_REQUEUED && !job_script_pid())
+        preemption = PREEMPTION_NONE;
+    is_known = true;
+    return preemption;
+}
+
+bool next_job_tells_all(const struct supervise_result *result)
+{
+    has_told_all = result->signal && result->status.checkpoint_step > 0 &&
+                   result->status.step_count < RUNDIR_ENDLESS_STEPS && !result->hosts_lost &&
+                   find_preemption() != PREEMPTION_NONE;
+    return has_told_all;
+}
+
 static void requeue(const struct batch_system *batch, const struct supervise_result *result,
                     json_t *stored)
 {
     bool has_unhealthy = *result->unhealthy_hosts && batch->avoid_hosts;
-    enum batch_preemption preemption =
-        job_script_pid() && batch->find_preemption ? batch->find_preemption() : PREEMPTION_NONE;
+    enum batch_preemption preemption = find_preemption();
     bool by_exit = preemption == PREEMPTION_REQUEUES && !has_unhealthy;
-    if (preemption != PREEMPTION_NONE)
+    bool is_done = preemption == PREEMPTION_HAS_REQUEUED;
+    if (preemption != PREEMPTION_NONE && !is_done)
         json_object_set_new(stored, "owes_requeue", json_string(by_exit ? "" : batch_job()));
-    if (by_exit) {
+    if (has_told_all)
+        say("step %lld is saved; job %s is %s, and will go on by itself",
+            (long long)result->status.checkpoint_step, batch_job(),
+            is_done ? "requeued" : "preempted");
+    else if (is_done)
+        say("job %s is requeued already", batch_job());
+    else if (by_exit)
         say("job %s is preempted, and goes back into the queue as its script ends", batch_job());
+    if (by_exit || is_done)
         return;
-    }
     if (*book.path && !job_book_claim(&book, "requeue.")) {
         sleep_s(kill_limit_s); /* Another line requeues the job, and then ends this one. */
         return;
@@ -227,6 +257,8 @@ static void requeue(const struct batch_system *batch, const struct supervise_res
     batch->requeue();
     if (event_number(stored, "limit_s") > 0 && batch->restore_limit)
         batch->restore_limit((double)event_number(stored, "limit_s"));
+    if (result->has_outage && !result->signal && batch->delay)
+        batch->delay(outage_delay_s);
     if (has_unhealthy)
         batch->avoid_hosts(result->unhealthy_hosts);
 }
@@ -260,6 +292,8 @@ void next_job_ask(const struct rundir *rundir, const struct supervise_result *re
     await_other_lines(rundir, true);
     if (is_worth)
         requeue(batch_now(), result, stored);
+    else
+        say("`onward resume %s' goes on with it", strrchr(rundir_path(rundir), '/') + 1);
     run_file_save(rundir_path(rundir), budget_file, stored, NULL); /* Only owes_requeue is new. */
 }
 
@@ -327,7 +361,7 @@ bool next_job_leave(bool must_end)
 {
     struct batch_job job;
     ends_script |= must_end;
-    if (ends_script && job_script_waits())
+    if (ends_script && job_script_waits() && !has_told_all)
         say("the job script ends here, so that its next line does not run in this allocation");
     if (ends_script && job_script_waits())
         job_script_end(!job_script_submits(read_script()));

@@ -25,5 +25,8 @@ void next_job_await_others(const struct rundir *rundir);
 
 /* Ends the job script if its next line must not run. Returns whether the script goes on. */
 bool next_job_leave(bool must_end);
+/* Returns whether next_job_ask will say in one line all that the user needs, as after a preemption
+ * with a checkpoint. Call this only if next_job_ask follows. */
+bool next_job_tells_all(const struct supervise_result *result);
 
 #endif

@@ -1,8 +1,10 @@
 /* start.c - finds the programs, claims the run directory and exports the settings. It then
  * supervises the task and reports the result. */
 #include "cli/start/start.h"
+#include "cli/base/options.h"
 
 #include <limits.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -567,6 +569,18 @@ static void leave_line(const struct job_line *line, const char *task, int exit_c
     job_outputs_leave();
 }
 
+/* `onward srun' leaves --wait to srun, and so needs the variable. */
+static double find_outage_limit_s(const struct launch_options *options,
+                                  const struct task_record *record)
+{
+    static const char variable[] = "ONWARD_OUTAGE_LIMIT_S";
+    const char *text = getenv(variable);
+    if (options->hosts.wait_s >= 0 && !getenv(SUCCESSOR_VARIABLE))
+        return options->hosts.wait_s;
+    return text && *text ? options_seconds(variable, text, 30 * 86400)
+                         : fmax(record->lost_hosts.wait_s, SUPERVISE_OUTAGE_S);
+}
+
 int start_task(const struct launch_options *options, struct task_record *record, bool again)
 {
     struct start_paths paths = {.again = again};
@@ -591,6 +605,8 @@ int start_task(const struct launch_options *options, struct task_record *record,
         return say_error(&error);
     paths.may_run_plainly =
         options->plain_command && plain_run_is_harmless(options, record->task, line);
+    here.supervise.job.is_requeued = line->book.continues;
+    here.supervise.outage_s = find_outage_limit_s(options, record);
     own_output_note();
     next_job_prepare(&here, &placed, line);
     successor_begin(&paths.succession);

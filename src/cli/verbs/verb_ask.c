@@ -115,7 +115,9 @@ static int tell_answer(const struct ask_input *input, const struct answer *answe
         snprintf(text, sizeof text, "refuses to %s: %s", input->verb, answer->reason);
         return tell(input, now, 1, text);
     }
-    if (stops && now->status.step_count >= RUNDIR_ENDLESS_STEPS)
+    /* A code with a recipe saves without steps. */
+    bool has_no_step = now->status.step == 0 && now->status.checkpoint_step < 0;
+    if (stops && (now->status.step_count >= RUNDIR_ENDLESS_STEPS || has_no_step))
         snprintf(text, sizeof text, "is %s", now->state);
     else if (stops && now->status.checkpoint_step < 0)
         snprintf(text, sizeof text, "%s at step %lld, without a checkpoint", now->state,

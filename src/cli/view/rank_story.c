@@ -77,6 +77,7 @@ static void note_step(struct rank_story *story, int64_t step, double now_s)
     story->step = step;
     story->stepped_s = now_s;
     story->is_late = false;
+    story->lone_remark[0] = '\0';
 }
 
 static void note_relaunch(struct rank_story *story, const json_t *event, double now_s)
@@ -134,6 +135,14 @@ static void note_start(struct rank_story *story, const json_t *event, double now
     story->has_told_start = true;
 }
 
+/* Each start during an outage makes the same remark. */
+static void tell_lone_remark(struct rank_story *story, const char *prefix, const char *text)
+{
+    if (strcmp(story->lone_remark, text) != 0)
+        tell(story, true, "%s%s", prefix, text);
+    snprintf(story->lone_remark, sizeof story->lone_remark, "%.127s", text);
+}
+
 static void add_remark(struct rank_story *story, const char *text)
 {
     struct words words = {story->remarks, strlen(story->remarks), sizeof story->remarks};
@@ -151,7 +160,9 @@ static void tell_text(struct rank_story *story, const char *text, bool is_warnin
         tell_failure(story, NULL);
     if (use == RANK_WORDS_REMARK && story->phase == RANK_STORY_UNTOLD)
         add_remark(story, bare);
-    else if (use == RANK_WORDS_NEWS || use == RANK_WORDS_REMARK)
+    else if (use == RANK_WORDS_REMARK)
+        tell_lone_remark(story, own, bare);
+    else if (use == RANK_WORDS_NEWS)
         tell(story, true, "%s%s", own, bare);
     else if (use != RANK_WORDS_LOG_ONLY)
         tell(story, true, "%s%s", is_warning ? "warning: " : "", reworded);
@@ -224,7 +235,7 @@ void rank_story_look(struct rank_story *story, double now_s)
     progress_duration(now_s - story->stepped_s, pause, sizeof pause);
     tell(story, true,
          "warning: no step has ended for %s, since step %lld. If the ranks hang, `onward stacks' "
-         "shows where, and --hang restarts such ranks",
+         "shows where. onward restarts ranks that stay idle (--hang)",
          pause, (long long)story->step);
 }
 

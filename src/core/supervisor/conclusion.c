@@ -7,13 +7,22 @@ static const double early_s = 1;
  * leftovers and requeueing the job. A job that still runs after more_time_s must have had its limit
  * extended. */
 static const double job_grace_s = 15, more_time_s = 60;
+/* A flush may use some of that second half. */
+static const double flush_grace_s = 22;
 /* Losses this soon after a restart count as part of the outage that caused the restart. */
 static const double same_outage_s = 1;
+
+/* A resident program may hold a state of which its host has no copy. */
+bool conclusion_relies_on_flush(const struct supervisor *s)
+{
+    return s->policy.is_flushable && !s->policy.is_resident;
+}
 
 /* After a restart, completed steps may exist only in the hosts' memory. */
 bool supervisor_has_nothing_to_save(const struct supervisor *s)
 {
-    return s->starts == 1 && !s->policy.is_plain && !s->run.progress.has_lineup;
+    return (s->starts == 1 || conclusion_relies_on_flush(s)) && !s->policy.is_plain &&
+           !s->run.progress.has_lineup;
 }
 
 static bool is_stopped_early(const struct supervisor *s)
@@ -22,11 +31,10 @@ static bool is_stopped_early(const struct supervisor *s)
            supervisor_has_nothing_to_save(s);
 }
 
-static bool has_no_time(const struct supervisor *s)
+static bool has_no_time(const struct supervisor *s, double grace_s)
 {
     double past_end_s = s->now_s - s->policy.job_end_s;
-    bool job_ends =
-        s->policy.job_end_s != 0 && past_end_s > job_grace_s && past_end_s < more_time_s;
+    bool job_ends = s->policy.job_end_s != 0 && past_end_s > grace_s && past_end_s < more_time_s;
     return s->stop.is_interrupted || (s->stop.is_asked && job_ends);
 }
 
@@ -34,8 +42,17 @@ bool conclusion_must_kill(const struct supervisor *s)
 {
     const struct stop_request *stop = &s->stop;
     bool is_overdue = s->now_s - stop->asked_s > (stop->is_taken ? TAKEN_STOP_S : s->policy.stop_s);
-    return has_no_time(s) || is_stopped_early(s) ||
+    return has_no_time(s, job_grace_s) || is_stopped_early(s) ||
            (stop->is_asked && (stop->has_failed || is_overdue));
+}
+
+/* Members that stop in order have written their newest step. */
+bool conclusion_wants_flush(const struct supervisor *s)
+{
+    bool has_saved = s->ending == ENDING_AS_REPORTED && s->run.progress.is_resumable &&
+                     s->run.aftermath.checkpoint_step >= s->run.aftermath.step;
+    return s->ending != ENDING_COMPLETE && !has_saved && !s->policy.is_plain &&
+           !s->next.census.is_outnumbered && !has_no_time(s, flush_grace_s);
 }
 
 /* An ending drops the state of resident programs, and the copies on leaving hosts. Members that end
@@ -48,14 +65,17 @@ bool conclusion_allows_saving(const struct supervisor *s, enum task_ending endin
     bool drops_state = s->policy.is_resident;
     for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
         drops_state |= host->is_held_back;
-    bool are_stuck = ending == ENDING_STOPPED_UNSAVED && s->run.aftermath.were_stuck;
+    bool are_stuck = ending == ENDING_STOPPED_ABRUPTLY && s->run.aftermath.were_stuck;
     return drops_state && !s->stop.only_saves && !has_left && !are_stuck && !s->has_error &&
-           !has_no_time(s) && !(ending == ENDING_KILLED && s->next.census.is_outnumbered);
+           !has_no_time(s, job_grace_s) &&
+           !(ending == ENDING_KILLED && s->next.census.is_outnumbered);
 }
 
 enum task_ending conclusion_of_kill(const struct supervisor *s)
 {
-    return is_stopped_early(s) ? ENDING_STOPPED_EARLY : ENDING_KILLED;
+    if (!is_stopped_early(s))
+        return ENDING_KILLED;
+    return s->starts == 1 ? ENDING_STOPPED_EARLY : ENDING_STOPPED_ABRUPTLY;
 }
 
 /* A hand-over writes no checkpoint. If a stop came too late for the old controller, the next one
@@ -73,6 +93,22 @@ static bool is_planned(const struct supervisor *s)
            s->run.outcome == OUTCOME_NEEDS_MPI;
 }
 
+bool conclusion_is_outage(const struct supervisor *s)
+{
+    const struct aftermath *after = &s->run.aftermath;
+    return !after->is_wanted && !is_planned(s) &&
+           supervisor_sees_outage(s, &after->failure, after->step);
+}
+
+/* A program that gives up over a missing file gets one more start at each step. If that start fails
+ * earlier, the file system is away. */
+static bool is_in_doubt(const struct supervisor *s)
+{
+    const struct aftermath *after = &s->run.aftermath;
+    return after->failure.lacks_file && after->step > 0 && s->doubted_step != after->step + 1 &&
+           s->policy.outage_s > 0 && budget_allows(&s->budget);
+}
+
 enum task_ending conclusion_of_outcome(const struct supervisor *s)
 {
     const struct aftermath *after = &s->run.aftermath;
@@ -81,9 +117,12 @@ enum task_ending conclusion_of_outcome(const struct supervisor *s)
         return ENDING_COMPLETE;
     if (s->has_error)
         return ENDING_ERROR;
+    bool must_stop = s->stop.is_asked && conclusion_relies_on_flush(s);
     if (is_planned(s))
+        return must_stop ? ENDING_STOPPED_ABRUPTLY : ENDING_NONE;
+    if (conclusion_is_outage(s))
         return ENDING_NONE;
-    if (after->is_poisoned)
+    if (after->is_poisoned && !is_in_doubt(s))
         return ENDING_POISON;
     /* A task with too few workers may find room for replacements in a restart, unless the program
      * needs more than the user has asked for. */
@@ -97,8 +136,8 @@ enum task_ending conclusion_of_outcome(const struct supervisor *s)
     /* A batch system's signal may reach a host so late that it ends the next mpirun too. */
     int more_restarts = s->policy.by_batch && s->policy.has_lease;
     /* Workers that were stuck would get stuck again before they saved anything. */
-    if (s->stop.is_asked && (after->were_stuck || s->stop.restarts > more_restarts))
-        return ENDING_STOPPED_UNSAVED;
+    if (must_stop || (s->stop.is_asked && (after->were_stuck || s->stop.restarts > more_restarts)))
+        return ENDING_STOPPED_ABRUPTLY;
     return ENDING_NONE;
 }
 
@@ -119,15 +158,26 @@ static bool is_same_outage(struct supervisor *s)
     return s->run.was_recovery && was_brief && has_shrunk && answering > 0 && answering < used;
 }
 
-/* Deaths by signal do not count, because a signal may come from outside the program. */
+bool supervisor_sees_bug(const struct supervisor *s, const struct program_failure *failure,
+                         int64_t step)
+{
+    return failure->is_known && !failure->may_be_host && failure->signature != 0 &&
+           failure->signature == s->blamed_signature && step == s->blamed_step;
+}
+
+/* Of a culprit, deaths by signal do not count, because a signal may come from outside. */
 static bool is_repeated(struct supervisor *s)
 {
-    struct culprit before = s->blamed, now = s->run.aftermath.culprit;
-    bool is_same_step = s->blamed_step == s->run.aftermath.step;
+    const struct aftermath *after = &s->run.aftermath;
+    struct culprit before = s->blamed, now = after->culprit;
+    bool is_again = supervisor_sees_bug(s, &after->failure, after->step) ||
+                    (before.is_known && now.is_known && before.signal == 0 && now.signal == 0 &&
+                     before.rank == now.rank && before.exit_status == now.exit_status &&
+                     s->blamed_step == after->step);
     s->blamed = now;
-    s->blamed_step = s->run.aftermath.step;
-    return before.is_known && now.is_known && before.signal == 0 && now.signal == 0 &&
-           before.rank == now.rank && before.exit_status == now.exit_status && is_same_step;
+    s->blamed_step = after->step;
+    s->blamed_signature = after->failure.is_known ? after->failure.signature : 0;
+    return is_again;
 }
 
 static enum task_ending find_refusal(struct supervisor *s)
@@ -137,7 +187,10 @@ static enum task_ending find_refusal(struct supervisor *s)
     bool has_begun =
         s->run.outcome == OUTCOME_UNSTARTED || s->run.progress.has_opened || s->starts > 1;
     bool may_be_accident = after->may_be_accident || s->run.outcome == OUTCOME_HOST_LOST;
-    if (after->is_bad_input || (!has_begun && !may_be_accident))
+    bool is_doubted = is_in_doubt(s);
+    s->doubted_step = is_doubted ? after->step + 1 : s->doubted_step;
+    if (after->is_bad_input || (after->is_aborted && !is_doubted) ||
+        (!has_begun && !may_be_accident))
         return ENDING_HOPELESS;
     if (is_again)
         return ENDING_REPEATED;
@@ -149,6 +202,8 @@ static enum task_ending find_refusal(struct supervisor *s)
 enum task_ending conclusion_of_restart(struct supervisor *s)
 {
     const struct aftermath *after = &s->run.aftermath;
+    if (conclusion_is_outage(s))
+        return outage_account(s);
     s->next.is_planned = is_planned(s) || after->is_wanted;
     s->next.is_free = s->next.is_planned || is_same_outage(s);
     s->policy.is_resident &= s->run.outcome != OUTCOME_NEEDS_MPI;
@@ -166,7 +221,8 @@ enum task_ending conclusion_of_restart(struct supervisor *s)
     if (refusal == ENDING_NONE)
         return ENDING_NONE;
     /* The status "too few workers" stays unless the program is at fault: other hosts may help. */
-    bool is_program = s->budget.stuck >= BUDGET_STUCK_LIMIT && after->has_crashes;
+    bool is_program = (s->budget.stuck >= BUDGET_STUCK_LIMIT && after->has_crashes) ||
+                      (refusal == ENDING_REPEATED && after->failure.is_known);
     if (s->run.outcome == OUTCOME_ENDED && !is_program)
         return ENDING_AS_REPORTED;
     return s->stop.by_signal ? conclusion_of_kill(s) : refusal;

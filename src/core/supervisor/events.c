@@ -124,6 +124,10 @@ static void record_of_run(struct supervisor *s, const struct supervisor_event *e
     case SUPERVISOR_AFTERMATH:
         s->run.aftermath = event->aftermath;
         s->run.has_aftermath = true;
+        s->policy.is_flushable = event->aftermath.is_flushable;
+        s->has_had_lineup |= s->run.progress.has_lineup;
+        if (event->aftermath.step > s->furthest_step)
+            s->furthest_step = event->aftermath.step;
         if (s->run.progress.has_lineup && event->aftermath.step >= 0)
             s->has_unsaved_steps = !event->aftermath.is_stateless && event->aftermath.step > 0 &&
                                    event->aftermath.step > event->aftermath.checkpoint_step;
@@ -133,6 +137,13 @@ static void record_of_run(struct supervisor *s, const struct supervisor_event *e
         break;
     case SUPERVISOR_YIELD_TAKEN:
         s->changeover.is_taken = true;
+        break;
+    case SUPERVISOR_WORK_SEEN:
+        hang_note_work(s, s->now_s);
+        break;
+    case SUPERVISOR_FLUSHED:
+        s->is_flushing = false;
+        s->has_unsaved_steps &= !event->flag || supervisor_is_running(s);
         break;
     default:
         s->changeover.is_dropped = true;
@@ -144,7 +155,8 @@ static void inherit(struct supervisor *s, uint32_t used_restarts)
 {
     s->state = TASK_GATHERING;
     s->starts = 1;
-    s->run.progress.has_lineup = s->has_unsaved_steps = true;
+    s->furthest_step = 1; /* at least */
+    s->run.progress.has_lineup = s->has_had_lineup = s->has_unsaved_steps = true;
     s->budget.used = (int)used_restarts;
     s->next = (struct next_start){.is_free = true, .is_takeover = true};
 }
@@ -191,13 +203,13 @@ static void record(struct supervisor *s, const struct supervisor_event *event)
     case SUPERVISOR_STANDBY_FAILED:
     case SUPERVISOR_YIELD_TAKEN:
     case SUPERVISOR_YIELD_DROPPED:
+    case SUPERVISOR_WORK_SEEN:
+    case SUPERVISOR_FLUSHED:
         record_of_run(s, event);
         break;
     case SUPERVISOR_CLAIMED:
-        s->next.claim = CLAIM_MADE;
-        break;
     case SUPERVISOR_DISK_FULL:
-        s->next.claim = CLAIM_DISK_FULL;
+        s->next.claim = event->type == SUPERVISOR_CLAIMED ? CLAIM_MADE : CLAIM_DISK_FULL;
         break;
     case SUPERVISOR_STOP:
         record_stop(s, event->flag);

@@ -7,9 +7,11 @@ libcore_la_SOURCES += \
 	src/core/supervisor/election.c \
 	src/core/supervisor/election.h \
 	src/core/supervisor/events.c \
+	src/core/supervisor/hang.c \
 	src/core/supervisor/host_states.c \
 	src/core/supervisor/internal.h \
 	src/core/supervisor/majority.c \
+	src/core/supervisor/outage.c \
 	src/core/supervisor/plan.c \
 	src/core/supervisor/refill.c \
 	src/core/supervisor/refill.h \

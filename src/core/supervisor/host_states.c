@@ -118,7 +118,7 @@ static void reach(struct supervisor *s, struct supervised_host *host)
  * spreading outage takes no host back, so that the number of hosts falls with each. */
 void host_states_gather(struct supervisor *s)
 {
-    bool is_outage = s->next.is_free && !s->next.is_planned;
+    bool is_outage = s->next.is_free && !s->next.is_planned && !s->next.follows_outage;
     bool is_worth_it = !s->policy.is_resident && (!s->policy.by_batch || s->policy.is_plain);
     bool has_chance = is_worth_it && !is_outage && supervisor_fitting_members(s) < s->wanted &&
                       s->next.disk_until_s == 0;
@@ -398,7 +398,7 @@ void host_states_review(struct supervisor *s)
             lose(s, host);
         host->has_answer = host->has_failed = false;
     }
-    if (s->state >= TASK_ENDING)
+    if (s->state >= TASK_FLUSHING)
         return;
     hold_back_leaving_hosts(s);
     for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {

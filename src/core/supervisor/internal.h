@@ -63,8 +63,25 @@ bool plan_lacks_hosts(const struct supervisor *s);
 /* Returns the reason to replace the running mpirun now, if there is one. */
 enum change plan_find_change(struct supervisor *s);
 
+/* ---- hang.c ---- */
+
+void hang_note_work(struct supervisor *s, double when_s);
+/* Call this at each tick while the task has a lineup, and is not to stop. */
+void hang_review(struct supervisor *s);
+
+/* ---- outage.c ---- */
+
+/* Plans the next start after a failure that is an outage. Returns ENDING_NONE if there is one. */
+enum task_ending outage_account(struct supervisor *s);
+bool outage_outlasts_job(const struct supervisor *s);
+
 /* ---- conclusion.c ---- */
 
+/* Whether a flush saves all that another start of the program could. */
+bool conclusion_relies_on_flush(const struct supervisor *s);
+/* Whether the task's end calls for a flush, and still leaves time for it. */
+bool conclusion_wants_flush(const struct supervisor *s);
+bool conclusion_is_outage(const struct supervisor *s);
 /* Whether a requested stop must be enforced by a kill. */
 bool conclusion_must_kill(const struct supervisor *s);
 enum task_ending conclusion_of_kill(const struct supervisor *s);

@@ -29,6 +29,8 @@ enum task_state {
     TASK_SETTLING,          /* The incarnation is over, and mpirun may exit by itself. */
     TASK_SWEEPING,          /* The keepers kill what is left of the incarnation. */
     TASK_GATHERING,         /* A restart waits for its pause, and for lost hosts. */
+    TASK_PAUSING,           /* A restart waits for the end of an outage. */
+    TASK_FLUSHING,          /* The newest copies on the hosts become a checkpoint. */
     TASK_ENDING,            /* The keepers clean up and exit. */
     TASK_ENDED,
     TASK_STATE_COUNT
@@ -74,20 +76,21 @@ enum outcome {
 enum task_ending {
     ENDING_NONE,
     ENDING_COMPLETE,
-    ENDING_AS_REPORTED,     /* The controller's status has the reason. */
-    ENDING_UNRECORDED,      /* The members ended in order, but the disk had no room to say so. */
-    ENDING_STOPPED_EARLY,   /* A stop came before the first step. */
-    ENDING_STOPPED_WAITING, /* A stop came while the task waited for hosts. */
-    ENDING_STOPPED_UNSAVED, /* The task failed while it was to stop. */
-    ENDING_KILLED,          /* The task did not stop as asked. */
-    ENDING_TOO_FEW,         /* The hosts that answer have too few slots. */
-    ENDING_REFUSED,         /* A new task has too few slots from the beginning. */
-    ENDING_NO_ROOM,         /* The claim could not be written in time. */
+    ENDING_AS_REPORTED,      /* The controller's status has the reason. */
+    ENDING_UNRECORDED,       /* The members ended in order, but the disk had no room to say so. */
+    ENDING_STOPPED_EARLY,    /* A stop came before the first step. */
+    ENDING_STOPPED_WAITING,  /* A stop came while the task waited for hosts. */
+    ENDING_STOPPED_ABRUPTLY, /* The task was to stop, and its members could not do that. */
+    ENDING_KILLED,           /* The task did not stop as asked. */
+    ENDING_TOO_FEW,          /* The hosts that answer have too few slots. */
+    ENDING_REFUSED,          /* A new task has too few slots from the beginning. */
+    ENDING_NO_ROOM,          /* The claim could not be written in time. */
     ENDING_POISON,
     ENDING_HOPELESS,  /* The program failed by itself before it opened the task. */
-    ENDING_REPEATED,  /* The same rank exited with the same status at the same step again. */
+    ENDING_REPEATED,  /* The program failed alike at the same step in two starts. */
     ENDING_STUCK,     /* Several incarnations made no progress. */
     ENDING_NO_BUDGET, /* No restart is left. */
+    ENDING_OUTAGE,    /* An outage has lasted too long. */
     ENDING_ERROR      /* The launcher met an error, or another launcher took the task. */
 };
 
@@ -104,9 +107,13 @@ struct supervisor_policy {
     double settle_s;        /* the limit for mpirun to exit after the task has ended */
     double grace_s;         /* Extends settle_s so that the members' children can exit. */
     double disk_s;          /* how long a claim waits for a run directory that cannot be written */
+    double outage_s;        /* how long an outage is waited out; 0: not at all */
+    double idle_s;          /* the least limit of hang.c; 0: ranks are not judged there */
     double health_check_s;  /* how much longer a keeper may take for its first answer */
     double job_end_s;       /* when the batch job ends, on the clock of the events; 0: unknown */
     bool is_new;            /* The task has never run. */
+    bool is_requeued;       /* An earlier allocation of the job has completed steps. */
+    bool is_flushable;      /* as in struct aftermath */
     bool is_plain;          /* The program does not use libonward. */
     bool is_resident;       /* The keepers run the programs, and mpirun runs relays. */
     bool may_oversubscribe; /* Surviving hosts take the ranks of a lost one, beyond their slots. */
@@ -129,10 +136,13 @@ struct task_progress {
     bool is_too_few;        /* The status says that the task ended for lack of workers. */
     bool is_resumable;      /* The status says that the task stopped in order. */
     bool keeps_shards;      /* A worker that leaves may take the only copy of a shard along. */
+    bool is_writing;        /* The members are writing a checkpoint. */
     bool have_all_left;     /* Every rank has reported its exit. */
     uint32_t members;       /* workers and spares, including relays that wait for a program */
     uint32_t workers;       /* the members that hold the state */
     uint32_t least_workers; /* raises policy.min_workers for good */
+    int64_t step;           /* the newest that is complete */
+    double moved_s;         /* when a worker last showed a sign of life to the library */
     double leaves_until_s;  /* Until then the members may be writing their state to their hosts. */
 };
 
@@ -142,11 +152,23 @@ struct culprit {
     int32_t rank, exit_status, signal;
 };
 
+/* The program has raised, exited with an error or crashed, and no host was lost. */
+struct program_failure {
+    bool is_known;
+    bool has_fault;     /* A system call has met a fault of storage or network. */
+    bool lacks_file;    /* A file was missing, which may be the first sign of an outage. */
+    bool is_early;      /* It came before the step that the task had reached. */
+    bool may_be_host;   /* A sick host would explain it, and another host can be tried. */
+    uint64_t signature; /* is equal for failures that are alike; 0: unknown */
+};
+
 /* What is known about an incarnation once its mpirun is dead. */
 struct aftermath {
     bool is_complete, is_poisoned;
     bool is_unrecorded;   /* see ENDING_UNRECORDED */
     bool is_bad_input;    /* The program refused its input, and would do so again. */
+    bool is_aborted;      /* The program has ended its task on purpose. */
+    bool is_flushable;    /* The hosts' copies can become a checkpoint without the program. */
     bool is_wanted;       /* onward has asked for the restart, and nothing has failed. */
     bool were_stuck;      /* No worker came back from its step. */
     bool has_crashes;     /* The program itself caused losses at the newest step. */
@@ -156,6 +178,7 @@ struct aftermath {
     int64_t checkpoint_step;
     double ran_s;
     struct culprit culprit;
+    struct program_failure failure;
 };
 
 enum supervisor_event_type {
@@ -188,6 +211,8 @@ enum supervisor_event_type {
     SUPERVISOR_INTERRUPT,     /* The user wants the task killed at once. */
     SUPERVISOR_YIELD_TAKEN,   /* The task has begun to yield. */
     SUPERVISOR_YIELD_DROPPED, /* The request could not be written, or was withdrawn. */
+    SUPERVISOR_FLUSHED,       /* flag: the newest step is now a checkpoint */
+    SUPERVISOR_WORK_SEEN,     /* A rank works, or a person holds it. */
     SUPERVISOR_ERROR,
     SUPERVISOR_HOST_SPARE, /* host, flag: the running mpirun has left its share unused */
     SUPERVISOR_JOB_END     /* linger_s: the time that the batch job has left */
@@ -216,6 +241,10 @@ enum supervisor_action_type {
     DO_ANNOUNCE,      /* Report the hosts of the first start. flag: the task goes on or waits */
     DO_TELL_WAITING,  /* count: so many members fit */
     DO_TELL_SAVING,   /* Report that the next start only saves, and word stop.ending for later. */
+    DO_TELL_OUTAGE,   /* count: the seconds until the next start. flag: the outage is new */
+    DO_LOOK_FOR_WORK, /* Answer WORK_SEEN if there is some. flag: earlier looks do not count */
+    DO_TELL_HANG,     /* count: the limit in seconds. flag: answer the outcome CUT_OFF */
+    DO_FLUSH,         /* Make a checkpoint of the newest whole copy, and answer FLUSHED. */
     DO_CLAIM,         /* Answer CLAIMED, DISK_FULL or ERROR. flag: an earlier attempt failed */
     DO_START,         /* Start mpirun on the planned hosts. flag: the standby mpirun takes over */
     DO_START_STANDBY,
@@ -273,7 +302,8 @@ struct stop_request {
     bool only_saves;         /* The task cannot go on, and runs only to save its step. */
     enum task_ending ending; /* Then it ends for this reason. ENDING_NONE: it counts as stopped. */
     bool came_while_waiting; /* The stop ends the wait for hosts. */
-    int restarts; /* A stopping task restarts once, to save state that only hosts hold. */
+    int restarts; /* A stopping task restarts once, to save state that only its programs hold. */
+    bool has_flushed; /* while the members were still to stop */
     double asked_s;
 };
 
@@ -287,6 +317,15 @@ struct changeover {
     bool is_asked, is_taken, is_dropped; /* the request to yield */
 };
 
+/* The wait for the next step; see hang.c. */
+struct hang_watch {
+    int64_t step;
+    double stepped_s; /* when that step ended; 0: unknown */
+    double quiet_since_s, looked_s;
+    uint32_t looks;
+    bool is_told;
+};
+
 /* The running or last incarnation. */
 struct incarnation {
     double begun_s;
@@ -296,6 +335,8 @@ struct incarnation {
     bool has_exited; /* mpirun is gone */
     bool has_aftermath;
     struct aftermath aftermath;
+    struct hang_watch hang;
+    bool has_used_restart;
     bool was_recovery; /* A failure ended the incarnation before this one. */
 };
 
@@ -309,14 +350,23 @@ struct census {
 
 /* The start that comes next. */
 struct next_start {
-    bool is_planned;      /* No failure caused it. */
-    bool is_free;         /* It has no pause, and costs nothing of the budget. */
+    bool is_planned; /* No failure caused it. */
+    bool is_free;    /* It has no pause, and costs nothing of the budget. */
+    bool follows_outage;
     bool has_reached_all; /* The lost hosts were tried. */
     enum { CLAIM_OPEN, CLAIM_MADE, CLAIM_DISK_FULL } claim;
     bool is_takeover; /* This launcher has not started mpirun yet. */
     struct census census;
     double not_before_s;
     double disk_until_s; /* when to give the claim up; 0: it has not failed */
+};
+
+/* The newest outage; see outage.c. */
+struct outage {
+    double until_s; /* when to give up; 0: there has been none */
+    double pause_s;
+    int64_t step;       /* the furthest step as it began */
+    uint64_t signature; /* of its newest failure with an error of the system, or 0 */
 };
 
 /* One bit for each row of the two tables that was taken. The simulator must reach all rows. */
@@ -340,6 +390,14 @@ struct supervisor {
     struct refill refill;
     struct culprit blamed; /* the culprit of the incarnation before, and its step */
     int64_t blamed_step;
+    uint64_t blamed_signature;
+    int64_t doubted_step; /* at which a missing file has got its further start, plus 1 */
+    struct outage outage;
+    double longest_gap_s;  /* between two steps */
+    int64_t hung_step;     /* at which a hang has last got its restart, or 0 */
+    bool has_had_lineup;   /* in an incarnation that has ended */
+    int64_t furthest_step; /* of those incarnations */
+    bool is_flushing, has_flushed;
     uint32_t hosts_before;  /* in the incarnation before, if a failure ended that */
     bool has_unsaved_steps; /* The newest lineup came further than the newest checkpoint. */
     bool has_error;
@@ -362,8 +420,14 @@ const char *supervisor_host_state_name(enum host_state state);
 
 /* Whether an mpirun runs the task, or is about to exit. */
 bool supervisor_is_running(const struct supervisor *s);
-/* Whether killing the task would lose nothing, because no incarnation has begun a step. */
+/* Whether killing the task would lose nothing, because its members hold no step. */
 bool supervisor_has_nothing_to_save(const struct supervisor *s);
+/* Whether this failure, with `step` complete, would count as an outage. */
+bool supervisor_sees_outage(const struct supervisor *s, const struct program_failure *failure,
+                            int64_t step);
+/* Whether it would count as a bug, because the incarnation before has failed alike. */
+bool supervisor_sees_bug(const struct supervisor *s, const struct program_failure *failure,
+                         int64_t step);
 /* Whether the host's keeper answers. */
 bool supervisor_host_answers(const struct supervised_host *host);
 /* The workers and spares of the next start: s->wanted, and those of hosts that are held back. */

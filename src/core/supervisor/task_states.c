@@ -20,8 +20,10 @@ enum trigger {
     OVER,    /* The incarnation has ended, or must end. */
     SETTLED, /* No process needs more time to exit by itself. */
     SWEPT,
+    OUTAGE,
     RETRY,
     END, /* supervisor.ending is set. */
+    FLUSHED,
     PARTED
 };
 
@@ -29,16 +31,16 @@ enum trigger {
 const struct transition task_transitions[] = {
     {TASK_REACHING,          START,     TASK_RUNNING},
     {TASK_REACHING,          TOO_FEW,   TASK_WAITING_FOR_HOSTS},
-    {TASK_REACHING,          END,       TASK_ENDING},
+    {TASK_REACHING,          END,       TASK_FLUSHING},
     {TASK_WAITING_FOR_HOSTS, START,     TASK_RUNNING},
     {TASK_WAITING_FOR_HOSTS, ENOUGH,    TASK_CLAIMING},
-    {TASK_WAITING_FOR_HOSTS, END,       TASK_ENDING},
+    {TASK_WAITING_FOR_HOSTS, END,       TASK_FLUSHING},
     {TASK_CLAIMING,          START,     TASK_RUNNING},
     {TASK_CLAIMING,          DISK_FULL, TASK_WAITING_FOR_DISK},
     {TASK_CLAIMING,          RETRY,     TASK_GATHERING},
-    {TASK_CLAIMING,          END,       TASK_ENDING},
+    {TASK_CLAIMING,          END,       TASK_FLUSHING},
     {TASK_WAITING_FOR_DISK,  RETRY,     TASK_GATHERING},
-    {TASK_WAITING_FOR_DISK,  END,       TASK_ENDING},
+    {TASK_WAITING_FOR_DISK,  END,       TASK_FLUSHING},
     {TASK_RUNNING,           WARM,      TASK_WARMING},
     {TASK_RUNNING,           YIELD,     TASK_YIELDING},
     {TASK_RUNNING,           OVER,      TASK_SETTLING},
@@ -52,10 +54,14 @@ const struct transition task_transitions[] = {
     {TASK_YIELDING,          OVER,      TASK_SETTLING},
     {TASK_SETTLING,          SETTLED,   TASK_SWEEPING},
     {TASK_SWEEPING,          SWEPT,     TASK_GATHERING},
-    {TASK_SWEEPING,          END,       TASK_ENDING},
+    {TASK_SWEEPING,          OUTAGE,    TASK_PAUSING},
+    {TASK_SWEEPING,          END,       TASK_FLUSHING},
     {TASK_GATHERING,         ENOUGH,    TASK_CLAIMING},
     {TASK_GATHERING,         TOO_FEW,   TASK_WAITING_FOR_HOSTS},
-    {TASK_GATHERING,         END,       TASK_ENDING},
+    {TASK_GATHERING,         END,       TASK_FLUSHING},
+    {TASK_PAUSING,           RETRY,     TASK_GATHERING},
+    {TASK_PAUSING,           END,       TASK_FLUSHING},
+    {TASK_FLUSHING,          FLUSHED,   TASK_ENDING},
     {TASK_ENDING,            PARTED,    TASK_ENDED},
 };
 /* clang-format on */
@@ -68,6 +74,9 @@ enum { MOST_FAILURES = 3 };
 /* Members that yield in order leave mpirun nothing to do, but for their last output. */
 static const double yield_settle_s = 0.5, last_output_s = 0.1;
 static const double disk_retry_s = 0.5;
+/* A signal often leaves only 30 s. Members that have not begun their checkpoint after this time may
+ * be in a long step, so their copies are saved meanwhile. */
+static const double early_flush_s = 8;
 
 static void act(struct supervisor *s, enum supervisor_action_type type, bool flag)
 {
@@ -80,6 +89,12 @@ static enum trigger end(struct supervisor *s, enum task_ending ending)
     bool is_news = ending == ENDING_COMPLETE || ending == ENDING_ERROR || s->stop.by_signal;
     s->ending = s->stop.ending == ENDING_NONE || is_news ? ending : s->stop.ending;
     return END;
+}
+
+static void flush(struct supervisor *s)
+{
+    s->is_flushing = true;
+    act(s, DO_FLUSH, false);
 }
 
 static double spent_s(const struct supervisor *s)
@@ -115,6 +130,8 @@ static enum trigger go_on(struct supervisor *s)
 {
     if (s->starts == 0 && s->stop.is_asked)
         return end(s, ENDING_STOPPED_WAITING);
+    if (s->stop.is_asked && conclusion_relies_on_flush(s))
+        return end(s, ENDING_STOPPED_ABRUPTLY);
     plan_make(s);
     return s->starts == 0 ? START : ENOUGH;
 }
@@ -129,9 +146,9 @@ static bool has_steps_to_save(const struct supervisor *s)
 }
 
 /* Resident programs end with the task, and may hold steps that no checkpoint has. So they get one
- * more mpirun, which saves and stops before any step. Other programs leave copies on their hosts,
- * and need that mpirun only if these hosts leave. A task that another launcher or job is to
- * continue counts as stopped afterwards. */
+ * more mpirun, which saves and stops before any step. So do other programs whose hosts leave, if no
+ * flush can read their copies. A task that another launcher or job is to continue counts as stopped
+ * afterwards. */
 static bool begin_saving(struct supervisor *s, enum task_ending ending)
 {
     bool lacks_hosts = ending == ENDING_TOO_FEW || ending == ENDING_STOPPED_WAITING;
@@ -139,7 +156,10 @@ static bool begin_saving(struct supervisor *s, enum task_ending ending)
     if (!conclusion_allows_saving(s, ending) || supervisor_fitting_members(s) == 0 ||
         !(is_continued || has_steps_to_save(s)))
         return false;
-    s->stop.ending = is_continued || s->stop.is_asked ? ENDING_NONE : ending;
+    s->stop.is_asked |= is_continued;
+    if (conclusion_relies_on_flush(s)) /* The task then counts as stopped, or ends as it would. */
+        return is_continued;
+    s->stop.ending = s->stop.is_asked ? ENDING_NONE : ending;
     s->stop.is_asked = s->stop.only_saves = s->next.is_free = true;
     s->stop.has_failed = s->stop.is_unsent = false;
     s->stop.asked_s = s->next.not_before_s = s->now_s;
@@ -246,6 +266,7 @@ static void start(struct supervisor *s)
     refill_begin(&s->refill, s->next.is_planned && fills);
     s->run = (struct incarnation){.begun_s = s->now_s,
                                   .outcome = OUTCOME_NONE,
+                                  .has_used_restart = is_restart && !s->next.is_free,
                                   .was_recovery = is_restart && !s->next.is_planned};
     act(s, DO_START, s->changeover.has_standby);
     host_states_use(s);
@@ -268,6 +289,11 @@ static void abandon(struct supervisor *s)
 static enum trigger review_running(struct supervisor *s)
 {
     struct changeover *changeover = &s->changeover;
+    if (s->stop.by_signal && !s->stop.has_flushed && !s->run.progress.is_writing &&
+        !s->policy.is_plain && s->now_s - s->stop.asked_s > early_flush_s) {
+        s->stop.has_flushed = true;
+        flush(s);
+    }
     if (s->stop.is_asked || !s->run.progress.has_status || !s->run.progress.has_lineup)
         return STAY;
     changeover->change = plan_find_change(s);
@@ -418,7 +444,28 @@ static enum trigger review_sweeping(struct supervisor *s)
     s->next = (struct next_start){.not_before_s = s->now_s};
     if (ending == ENDING_NONE)
         ending = conclusion_of_restart(s);
+    if (s->next.follows_outage)
+        return OUTAGE;
     return ending == ENDING_NONE || begin_saving(s, ending) ? SWEPT : end(s, ending);
+}
+
+static void enter_pausing(struct supervisor *s)
+{
+    bool is_new = s->outage.until_s == s->now_s + s->policy.outage_s;
+    drop_standby(s);
+    flush(s);
+    supervisor_emit(s, DO_TELL_OUTAGE, 0, (uint32_t)(s->next.not_before_s - s->now_s + 0.5),
+                    is_new);
+}
+
+static enum trigger review_pausing(struct supervisor *s)
+{
+    if (s->stop.is_asked)
+        return end(s, ENDING_STOPPED_ABRUPTLY);
+    if (outage_outlasts_job(s))
+        return end(s, ENDING_OUTAGE);
+    bool is_flushing = s->is_flushing && spent_s(s) < TAKEN_STOP_S;
+    return is_flushing || s->now_s < s->next.not_before_s ? STAY : RETRY;
 }
 
 static enum trigger review_gathering(struct supervisor *s)
@@ -427,14 +474,29 @@ static enum trigger review_gathering(struct supervisor *s)
         drop_standby(s);
         host_states_sweep(s);
     }
-    if (majority_await(s) || s->now_s < s->next.not_before_s || host_states_await(s))
+    bool only_flushes = s->stop.is_asked && conclusion_relies_on_flush(s);
+    if (majority_await(s) || (s->now_s < s->next.not_before_s && !only_flushes) ||
+        host_states_await(s))
         return STAY;
     return plan_has_enough(s) ? go_on(s) : lack_hosts(s);
 }
 
+/* A flush that is under way may have chosen an older state, so another one follows it. */
+static enum trigger review_flushing(struct supervisor *s)
+{
+    if (!conclusion_wants_flush(s) || spent_s(s) > TAKEN_STOP_S)
+        return FLUSHED;
+    if (s->is_flushing)
+        return STAY;
+    if (s->has_flushed)
+        return FLUSHED;
+    s->has_flushed = true;
+    flush(s);
+    return STAY;
+}
+
 static void enter_ending(struct supervisor *s)
 {
-    drop_standby(s);
     act(s, DO_END, false);
 }
 
@@ -462,6 +524,8 @@ static const struct {
     [TASK_SETTLING] = {"settling", enter_settling, review_settling},
     [TASK_SWEEPING] = {"sweeping", enter_sweeping, review_sweeping},
     [TASK_GATHERING] = {"gathering", host_states_gather, review_gathering},
+    [TASK_PAUSING] = {"pausing", enter_pausing, review_pausing},
+    [TASK_FLUSHING] = {"flushing", drop_standby, review_flushing},
     [TASK_ENDING] = {"ending", enter_ending, review_ending},
     [TASK_ENDED] = {"ended", NULL, NULL},
 };
@@ -476,13 +540,15 @@ static enum trigger find_trigger(struct supervisor *s)
 {
     if (s->state == TASK_ENDED)
         return STAY;
-    if (s->state == TASK_SETTLING || s->state == TASK_SWEEPING || s->state == TASK_ENDING)
+    if (s->state == TASK_SETTLING || s->state == TASK_SWEEPING || s->state >= TASK_FLUSHING)
         return states[s->state].review(s);
     if (supervisor_is_running(s)) {
         if (conclusion_must_kill(s) || s->has_error)
             supervisor_note_outcome(s, OUTCOME_KILLED);
         if (s->run.outcome != OUTCOME_NONE)
             return OVER;
+        if (s->run.progress.has_lineup && !s->stop.is_asked)
+            hang_review(s);
     } else if (s->has_error) {
         return end(s, ENDING_ERROR);
     } else if (conclusion_must_kill(s)) {

@@ -51,15 +51,29 @@ struct orphan {
     struct child successor;
 };
 
+/* The thread owns `order` and `answer` while `order` is set. */
+struct flushing {
+    struct background_task task;
+    json_t *order, *answer, *next;
+};
+
+/* The kernel's count of the processes that it has killed for memory on this host. */
+struct memory_kills {
+    uint64_t count, shortages; /* the second as in struct memory_use */
+    double looked_s, risen_s;
+};
+
 struct keeper {
+    struct memory_kills memory_kills;
     struct adoption adoption;
     struct orphan orphan;
+    struct flushing flushing;
     bool is_local; /* The launcher runs on this host, so its death closes the channel. */
     struct channel channel;
     struct calls calls;
     const char *token; /* unique to this keeper; NULL: it was given none */
     struct traffic traffic;
-    struct activity_meter activity;
+    struct activity_meter activity, rank_activity;
     struct leftover_choice task; /* the task's processes on this host */
     const char *local_directory;
     uint64_t dying_since_ticks; /* A sweep waits for dying processes that were started later. */
@@ -105,8 +119,21 @@ bool job_steps_kill(const struct keeper *keeper, double limit_s);
 /* Returns the keeper's variables and then the given ones, with only the last of each name. */
 struct texts orders_merge_environment(const json_t *given);
 
+/* The order is carried out, and answered, in later turns. */
+void flushing_obey(struct keeper *keeper, const json_t *order);
+void flushing_turn(struct keeper *keeper);
+
 /* Sends the stack of each process that the order names. Takes up to 1.5 s. */
 void stacks_send(struct keeper *keeper, const json_t *order);
+/* Returns whether the main thread of each process is in MPI's library. Takes as long. */
+bool stacks_are_in_mpi(struct keeper *keeper, const pid_t *pids, size_t count);
+
+/* Call the first in each turn. The second answers only if there has just been such a kill. */
+void memory_kills_look(struct memory_kills *kills, bool is_urgent);
+void memory_kills_tell(struct keeper *keeper, const json_t *order);
+
+/* Answers only if one of the ranks that the order names has worked since the last such order. */
+void work_look(struct keeper *keeper, const json_t *order);
 
 /* Hands the launcher over to a keeper that already runs. Returns only if there is none. */
 void adoption_offer(struct keeper *keeper);

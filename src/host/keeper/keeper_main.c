@@ -100,9 +100,8 @@ static void wait_for_work(struct keeper *keeper, int signals, bool is_full)
         {channel_flush(&keeper->channel) > 0 ? STDOUT_FILENO : -1, POLLOUT, 0},
         {is_full ? -1 : keeper->daemon_output[0], POLLIN, 0},
         {is_full || !keeper->programs ? -1 : programs_fd(keeper->programs), POLLIN, 0}};
-    int wait_ms =
-        (int)fmin(wait_s * 1e3 + 1,
-                  keeper->programs || keeper->orphan.misses_launcher ? PROGRAMS_TURN_MS : 1000);
+    bool is_busy = keeper->programs || keeper->orphan.misses_launcher || keeper->flushing.order;
+    int wait_ms = (int)fmin(wait_s * 1e3 + 1, is_busy ? PROGRAMS_TURN_MS : 1000);
     poll(fds, sizeof fds / sizeof *fds, wait_ms);
     while (read(signals, &info, sizeof info) > 0)
         ;
@@ -127,6 +126,8 @@ static void serve(struct keeper *keeper, int signals)
         }
         calls_turn(&keeper->calls, keeper->is_local);
         has_heard = take_orders(keeper) || is_adopted;
+        flushing_turn(keeper);
+        memory_kills_look(&keeper->memory_kills, false);
         if (keeper->programs && !is_full)
             programs_turn(keeper->programs);
         if (keeper->programs)
@@ -246,6 +247,9 @@ int main(int argc, char **argv)
     orphan_close(&keeper);
     if (!keeper.has_parted)
         remove_strays(&keeper);
+    if (keeper.flushing.order) /* HDF5's handler at exit would wait for that thread. */
+        _exit(0);
     activity_clear(&keeper.activity);
+    activity_clear(&keeper.rank_activity);
     return 0;
 }

@@ -451,7 +451,10 @@ void orders_obey(struct keeper *keeper, const json_t *order)
                   {"survey", survey},
                   {"preloader", run_preloader},
                   {"activity", tell_activity},
+                  {"work", work_look},
+                  {"memory", memory_kills_tell},
                   {"job_step", job_steps_obey},
+                  {"flush", flushing_obey},
                   {"board", take_board},
                   {"reply", take_reply}};
     const char *name = json_string_value(json_object_get(order, "order"));

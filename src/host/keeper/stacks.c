@@ -84,13 +84,9 @@ static void send_dump(struct keeper *keeper, struct dump *dump)
                                              channel_encode(text, strlen(text)), "pid", dump->pid));
 }
 
-void stacks_send(struct keeper *keeper, const json_t *order)
+static void await_dumps(struct keeper *keeper, struct dump *dumps, size_t count)
 {
-    const json_t *pids = json_object_get(order, "pids");
-    struct dump *dumps = calloc(json_array_size(pids) + 1, sizeof *dumps);
-    size_t count = dumps ? json_array_size(pids) : 0, written = 0;
-    for (size_t i = 0; i < count; i++)
-        dumps[i] = ask((pid_t)json_integer_value(json_array_get(pids, i)));
+    size_t written = 0;
     for (double end_s = clock_now_s() + answer_s; written < count && clock_now_s() < end_s;) {
         sleep_s(look_s);
         keeper_beat(keeper);
@@ -98,7 +94,38 @@ void stacks_send(struct keeper *keeper, const json_t *order)
         for (size_t i = 0; i < count; i++)
             written += is_written(&dumps[i]);
     }
+}
+
+void stacks_send(struct keeper *keeper, const json_t *order)
+{
+    const json_t *pids = json_object_get(order, "pids");
+    struct dump *dumps = calloc(json_array_size(pids) + 1, sizeof *dumps);
+    size_t count = dumps ? json_array_size(pids) : 0;
+    for (size_t i = 0; i < count; i++)
+        dumps[i] = ask((pid_t)json_integer_value(json_array_get(pids, i)));
+    await_dumps(keeper, dumps, count);
     for (size_t i = 0; i < count; i++)
         send_dump(keeper, &dumps[i]);
     free(dumps);
+}
+
+/* The signal would cut a sleep short, so a process gets it only while it runs. */
+bool stacks_are_in_mpi(struct keeper *keeper, const pid_t *pids, size_t count)
+{
+    struct process process;
+    struct dump *dumps = calloc(count + 1, sizeof *dumps);
+    size_t asked = 0;
+    for (; dumps && asked < count && process_read(pids[asked], &process) && process.state == 'R';
+         asked++)
+        dumps[asked] = ask(pids[asked]);
+    await_dumps(keeper, dumps, asked);
+    bool are_in_mpi = asked == count;
+    for (size_t i = 0; i < asked; i++) {
+        char text[STACK_BYTES] = "";
+        are_in_mpi &= dumps[i].file >= 0 && pread(dumps[i].file, text, sizeof text - 1, 0) > 0 &&
+                      strstr(text, "/libmpi");
+        wire_close(&dumps[i].file);
+    }
+    free(dumps);
+    return are_in_mpi;
 }

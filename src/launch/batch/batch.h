@@ -84,6 +84,7 @@ struct batch_script {
 
 enum batch_preemption {
     PREEMPTION_NONE,
+    PREEMPTION_HAS_REQUEUED, /* The system has requeued the job, and waits for this run to end. */
     PREEMPTION_REQUEUES,     /* The system requeues the job as soon as its script ends. */
     PREEMPTION_IS_REMEMBERED /* The job must ask for that, and is requeued once more at its end. */
 };
@@ -154,6 +155,8 @@ struct batch_system {
     double (*asked_limit_s)(void);
     /* Gives the requeued job that limit again. */
     void (*restore_limit)(double limit_s);
+    /* Keeps the requeued job in the queue for so long. */
+    void (*delay)(double delay_s);
     /* Keeps the requeued job off these hosts, a list with commas, if it can start without them. */
     void (*avoid_hosts)(const char *hosts);
     /* Ends a job that has outlived the host of its script. NULL if no job does. */

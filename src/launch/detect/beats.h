@@ -101,6 +101,10 @@ const struct beat *beats_worker(const struct beats *beats, uint32_t index);
 /* Returns true if some worker is in its step and still within the time limit for a step. */
 bool beats_workers_work(const struct beats *beats, double now_s);
 
+/* Returns when a worker last moved. That is now_s unless the lineup is settled, and some worker is
+ * in the program. */
+double beats_moved_s(const struct beats *beats, double now_s);
+
 /* Returns true if a member is gone and recovery only awaits a worker whose step is within the time
  * limit. */
 bool beats_await_step(const struct beats *beats, double now_s);

@@ -201,6 +201,30 @@ static bool leaves_to_mpi(const struct detector *detector, const struct beats_fi
            (!finding->again || beats_workers_work(detector->beats, clock_now_s()));
 }
 
+/* Releases the stacks. */
+static void tell_hang_of_all(const struct detector *detector, const struct run_status *status,
+                             const struct beats_finding *finding, const char *what, json_t *stacks)
+{
+    stacks_add_sources(stacks);
+    log_warning(detector, status,
+                json_pack("{s:s, s:o*, s:o*}", "text", what, "stacks", stacks, "end",
+                          finding_encode_end(finding)));
+}
+
+bool detector_tell_idle(struct detector *detector, const struct run_status *status, double limit_s,
+                        char *cause, size_t cause_bytes)
+{
+    const struct beats_finding finding = {.kind = BEATS_STUCK, .limit_s = limit_s};
+    json_t *stacks = fetch_stacks(detector, NULL);
+    detector->is_stuck = !stacks_show_debugger(stacks);
+    if (detector->is_stuck) {
+        finding_describe(&finding, limit_s, cause, cause_bytes);
+        tell_hang_of_all(detector, status, &finding, cause, json_incref(stacks));
+    }
+    json_decref(stacks);
+    return detector->is_stuck;
+}
+
 /* Returns false, and fills cause, if only a restart of mpirun can resolve the finding. */
 static bool deal_with(struct detector *detector, const struct beats_finding *finding,
                       const struct run_status *status, char *cause, size_t cause_bytes)
@@ -209,13 +233,8 @@ static bool deal_with(struct detector *detector, const struct beats_finding *fin
     finding_describe(finding, detector->settings.hang_s, what, sizeof what);
     detector->is_stuck = finding->kind == BEATS_STUCK;
     bool is_of_all = detector->is_stuck || finding->kind == BEATS_STANDSTILL;
-    if (is_of_all) {
-        json_t *all = fetch_stacks(detector, NULL);
-        stacks_add_sources(all);
-        log_warning(detector, status,
-                    json_pack("{s:s, s:o*, s:o*}", "text", what, "stacks", all, "end",
-                              finding_encode_end(finding)));
-    }
+    if (is_of_all)
+        tell_hang_of_all(detector, status, finding, what, fetch_stacks(detector, NULL));
     if (finding->kind == BEATS_SILENT_HOST || is_of_all) {
         snprintf(cause, cause_bytes, "%s", what);
         return false;

@@ -55,6 +55,11 @@ void detector_begin(struct detector *detector, int64_t incarnation);
 bool detector_look(struct detector *detector, const struct run_status *status, char *cause,
                    size_t cause_bytes);
 
+/* Logs the stacks of workers that have all been idle for limit_s. Returns true, and fills cause,
+ * unless a debugger holds one of them. */
+bool detector_tell_idle(struct detector *detector, const struct run_status *status, double limit_s,
+                        char *cause, size_t cause_bytes);
+
 /* mpirun without fault tolerance has ended with exit_status, and so has the controller. Logs the
  * loss of the member that was the first to end with that status. */
 void detector_tell_first_loss(struct detector *detector, const struct run_status *status,

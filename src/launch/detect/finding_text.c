@@ -58,11 +58,12 @@ void finding_describe_late(const struct beats_finding *late, double hang_s, char
     if (late->kind == BEATS_STANDSTILL)
         words_add(&words, "all workers have waited for a transfer in step %lld for %.0f s", step,
                   late->limit_s);
-    else if (late->kind == BEATS_STUCK && !late->is_last_copy)
+    else if (late->kind == BEATS_STUCK && !late->is_last_copy && late->worker_count > 1)
         words_add(&words,
                   "no worker has come back from step %lld for %.0f s: is it a slow step, or do "
                   "they wait for one another in calls of the program?%s",
-                  step, late->limit_s, hang_s < 0 ? " --hang starts the task again then" : "");
+                  step, late->limit_s,
+                  hang_s < 0 ? " onward starts the task again if they stay idle" : "");
     else if (late->is_common)
         words_add(&words,
                   "%u of %u workers have been in step %lld for %.0f s, perhaps for a file server "

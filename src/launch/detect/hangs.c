@@ -237,8 +237,8 @@ static struct beats_finding find_new_standstill(struct beats *beats, const struc
     return late;
 }
 
-/* The first step may be slow. While all workers are in it, the warning uses the longer
- * kill_limit. */
+/* The first step may be slow. While all workers are in it, the warning uses the longer kill_limit.
+ * So does the warning of a lone worker. */
 struct beats_finding beats_find_late(struct beats *beats, double now_s)
 {
     struct beats_finding nothing = {.kind = BEATS_NOTHING};
@@ -247,11 +247,13 @@ struct beats_finding beats_find_late(struct beats *beats, double now_s)
         return find_new_standstill(beats, &view, now_s);
     note_stall(beats, &view, now_s);
     bool is_stuck = view.inside == 0;
-    double late_s = limit_s(is_stuck && !beats->has_stepped ? kill_limit : warning_limit, &view);
+    bool is_alone = is_lone(beats, &view), has_default = beats->settings.hang_s < 0;
+    bool waits_longer = (is_stuck && !beats->has_stepped) || (is_alone && has_default);
+    double late_s = limit_s(waits_longer ? kill_limit : warning_limit, &view);
     /* A user who has set a limit needs to know why a lone worker outlives it. */
     bool is_spared = is_last_copy(beats, &view) && has_given_limit(beats) &&
                      now_s - view.moved_s > usual_limit_s(beats, &view);
-    if (!view.settled || view.killed || (is_lone(beats, &view) && !is_spared) ||
+    if (!view.settled || view.killed || (is_alone && !is_spared && !has_default) ||
         now_s - view.moved_s <= late_s)
         return nothing;
     struct beats_finding late =
@@ -270,6 +272,12 @@ bool beats_workers_work(const struct beats *beats, double now_s)
 {
     struct lineup_view view = view_lineup(beats, now_s);
     return view.inside < view.count && now_s - view.moved_s < hang_limit_s(beats, &view);
+}
+
+double beats_moved_s(const struct beats *beats, double now_s)
+{
+    struct lineup_view view = view_lineup(beats, now_s);
+    return view.settled && !view.killed && view.inside < view.count ? view.moved_s : now_s;
 }
 
 bool beats_await_step(const struct beats *beats, double now_s)

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/match.h"
@@ -85,8 +86,9 @@ static json_t *list_workers(const struct stacks *stacks, const struct beats *bea
     return workers;
 }
 
-/* Returns the number of stacks that were asked for. */
-static size_t ask_keepers(struct keepers *keepers, const json_t *workers)
+/* Sends the order to each host with its workers' processes, and releases it. Returns for how many
+ * workers it was sent. */
+static size_t ask_keepers(struct keepers *keepers, const json_t *workers, json_t *order)
 {
     size_t asked = 0;
     json_t *pids = json_array();
@@ -98,15 +100,37 @@ static size_t ask_keepers(struct keepers *keepers, const json_t *workers)
                           json_object_get(worker, "pid"));
     }
     for (uint32_t host = 0; host < keepers->places->count; host++) {
-        struct link *link = keepers->links[host];
         json_t *own = json_array_get(pids, host);
-        if (json_array_size(own) == 0 || !link || !link->has_spoken || link->has_failed)
-            continue;
-        link_send(link, json_pack("{s:s, s:O}", "order", "stacks", "pids", own));
-        asked += json_array_size(own);
+        json_object_set(order, "pids", own);
+        if (json_array_size(own) > 0 && keepers_tell(keepers, host, json_copy(order)))
+            asked += json_array_size(own);
     }
     json_decref(pids);
+    json_decref(order);
     return asked;
+}
+
+bool stacks_ask_for_work(const struct stacks *stacks, struct keepers *keepers,
+                         const struct beats *beats, bool is_anew)
+{
+    json_t *workers = list_workers(stacks, beats, NULL);
+    json_t *order = json_pack("{s:s, s:b, s:b}", "order", "work", "anew", is_anew, "terminal",
+                              isatty(STDIN_FILENO));
+    bool has_asked_all = ask_keepers(keepers, workers, order) == json_array_size(workers);
+    json_decref(workers);
+    return has_asked_all;
+}
+
+bool stacks_show_debugger(const json_t *groups)
+{
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        const json_t *frames = json_object_get(json_array_get(groups, i), "frames");
+        const char *frame;
+        for (size_t k = 0; (frame = json_string_value(json_array_get(frames, k))); k++)
+            if (strstr(frame, "/bdb.py\"") || strstr(frame, "/pydevd.py\""))
+                return true;
+    }
+    return false;
 }
 
 /* The C library writes FILE(SYMBOL+OFFSET)[ADDRESS]. The address differs between processes, unless
@@ -154,7 +178,7 @@ json_t *stacks_fetch(struct stacks *stacks, struct keepers *keepers, const struc
     char key[KEY_BYTES];
     json_t *workers = list_workers(stacks, beats, only), *groups = json_array();
     double end_s = clock_now_s() + answer_s;
-    size_t asked = ask_keepers(keepers, workers);
+    size_t asked = ask_keepers(keepers, workers, json_pack("{s:s}", "order", "stacks"));
     stacks->texts = json_object();
     while (json_object_size(stacks->texts) < asked && clock_now_s() < end_s)
         keepers_wait(keepers, NULL, 0, LOOK_MS);

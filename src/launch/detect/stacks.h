@@ -23,6 +23,11 @@ struct stacks {
  * groups, the smallest first, since the odd worker is mostly the cause. */
 json_t *stacks_fetch(struct stacks *stacks, struct keepers *keepers, const struct beats *beats,
                      const struct beats_finding *only);
+/* Asks the keepers whether the same processes work. Returns false if one cannot be asked. */
+bool stacks_ask_for_work(const struct stacks *stacks, struct keepers *keepers,
+                         const struct beats *beats, bool is_anew);
+/* Returns whether a debugger of Python holds a worker. The kernel knows only of other debuggers. */
+bool stacks_show_debugger(const json_t *groups);
 /* Takes a member's call with its ranks, whose stacks then stand for its own. */
 void stacks_take_processes(struct stacks *stacks, const json_t *call);
 void stacks_forget_processes(struct stacks *stacks);

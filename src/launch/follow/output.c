@@ -7,6 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
+#include "base/outage.h"
+
 enum { READS_AT_ONCE = 64 };
 
 void output_init(struct output *output, const struct viewer *viewer, int target, int log)
@@ -33,6 +36,17 @@ static void add_help(struct output *output, const char *words)
     snprintf(output->help + kept, sizeof output->help - kept, "%s%.255s", kept ? " " : "", words);
 }
 
+/* Open MPI names its processes as [[JOB,1],RANK], and meets errors whenever a peer has died. */
+static void note_error(struct output *output)
+{
+    bool is_programs = output->noise.block_bytes == 0 && !strstr(output->line, "[[");
+    int error = is_programs ? outage_find_error(output->line) : 0;
+    if (error) {
+        output->errno_value = error;
+        output->errno_s = clock_now_s();
+    }
+}
+
 static void end_line(struct output *output)
 {
     output->line[output->line_bytes] = '\0';
@@ -42,6 +56,7 @@ static void end_line(struct output *output)
         snprintf(output->last, sizeof output->last, "%.255s", output->line);
     else if (has_words)
         add_help(output, words);
+    note_error(output);
     output->has_abort |=
         strstr(words, "MPI_ABORT was invoked") || strstr(words, "called MPI_Abort(");
     if (!*output->lost_host) /* Later reports are about daemons that the restart has killed. */

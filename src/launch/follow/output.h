@@ -17,6 +17,8 @@ struct output {
     char last[256]; /* the newest line that is not empty, for messages */
     char help[256]; /* the beginning of mpirun's newest help message, which `last` leaves out */
     char lost_host[256]; /* the host whose daemon mpirun lost, or "" */
+    int errno_value;     /* of the newest line with a text of base/outage.h, or 0 */
+    double errno_s;      /* when that line came */
     bool is_muted;       /* Nothing is shown. The log, `last` and `help` still get it. */
     bool has_abort;      /* The program has called MPI_Abort. */
 };

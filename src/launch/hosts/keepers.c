@@ -457,13 +457,21 @@ bool keepers_kill(struct keepers *keepers, uint32_t host, int32_t pid)
     return keepers->killed_pid == pid && keepers->is_killed;
 }
 
+bool keepers_tell(struct keepers *keepers, uint32_t host, json_t *order)
+{
+    struct link *link = keepers->links[host];
+    bool hears = link && link->has_spoken && !link->has_failed;
+    if (hears)
+        link_send(link, order);
+    else
+        json_decref(order);
+    return hears;
+}
+
 void keepers_tell_all(struct keepers *keepers, json_t *order)
 {
-    for (uint32_t i = 0; i < keepers->places->count; i++) {
-        struct link *link = keepers->links[i];
-        if (link && link->has_spoken && !link->has_failed)
-            link_send(link, json_copy(order));
-    }
+    for (uint32_t i = 0; i < keepers->places->count; i++)
+        keepers_tell(keepers, i, json_copy(order));
     json_decref(order);
 }
 

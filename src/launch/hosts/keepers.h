@@ -84,7 +84,10 @@ void keepers_wait(struct keepers *keepers, const struct pollfd *others, uint32_t
 /* Kills one process of the task, and waits up to 5 s. Returns false unless the keeper confirms. */
 bool keepers_kill(struct keepers *keepers, uint32_t host, int32_t pid);
 
-/* Sends an order that needs no answer to each keeper that has spoken, and releases it. */
+/* Sends an order to a keeper, and releases it. Returns false unless that keeper has spoken, and is
+ * still linked. */
+bool keepers_tell(struct keepers *keepers, uint32_t host, json_t *order);
+/* The same for each keeper. */
 void keepers_tell_all(struct keepers *keepers, json_t *order);
 
 /* A call of a process, which its keeper has passed on (base/keeper_call.h). */

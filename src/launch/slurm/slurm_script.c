@@ -123,7 +123,13 @@ enum batch_preemption slurm_find_preemption(void)
         "[ \"$mode\" != cluster ] || mode=$(echo \"$config\" | value PreemptMode)\n"
         "echo \"$mode\" | grep -qi requeue && echo \"$config\" | value MaxBatchRequeue";
     char partition[256], quality[256];
-    if (!show_job() || !*read_field("PreemptTime", " \n") ||
+    const char *restarts = getenv("SLURM_RESTART_COUNT");
+    if (!show_job())
+        return PREEMPTION_NONE;
+    if (strcmp(read_field("JobState", " \n"), "COMPLETING") == 0 &&
+        atol(read_field("Restarts", " \n")) > (restarts ? atol(restarts) : 0))
+        return PREEMPTION_HAS_REQUEUED;
+    if (!*read_field("PreemptTime", " \n") ||
         !is_one_of(read_field("JobState", " \n"),
                    (const char *const[]){"RUNNING", "SIGNALING", NULL}) ||
         *read_field("Requeue", " \n") != '1')
@@ -451,14 +457,32 @@ const char *slurm_try_excluding(const char *nodes)
     return show_job() && run_sbatch(nodes) ? NULL : result.error_line;
 }
 
+static char submitted[32]; /* the job in this one's place, or "" */
+
 bool slurm_submit_again(void)
 {
     if (!getenv(arguments_variable) || !show_job() || *read_field("Requeue", " \n") != '0')
         return false;
     if (run_sbatch(NULL))
-        say("job %s is submitted again, as job %.*s", slurm_job_name(),
-            (int)strcspn(result.output, ";\n"), result.output);
+        snprintf(submitted, sizeof submitted, "%.*s", (int)strcspn(result.output, ";\n"),
+                 result.output);
+    if (*submitted)
+        say("job %s is submitted again, as job %s", slurm_job_name(), submitted);
     else
         say("job %s cannot be submitted again: %s", slurm_job_name(), result.error_line);
     return true;
+}
+
+void slurm_delay(double delay_s)
+{
+    char job[128], start[64];
+    const char *name = *submitted ? submitted : slurm_job_name();
+    snprintf(job, sizeof job, "JobId=%s", name);
+    snprintf(start, sizeof start, "StartTime=now+%.0f", delay_s);
+    if (ask((const char *[]){"scontrol", "update", job, start, NULL}, &result))
+        say("job %s starts again in %.0f minutes; `scontrol update %s StartTime=now' ends that "
+            "wait",
+            name, delay_s / 60, job);
+    else
+        say("warning: job %s may start again at once: scontrol: %s", name, result.error_line);
 }

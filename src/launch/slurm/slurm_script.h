@@ -15,6 +15,8 @@ double slurm_signal_lead_s(const char *value);
 double slurm_warning_lead_s(void);
 double slurm_asked_limit_s(void);
 void slurm_restore_limit(double limit_s);
+/* Delays the requeued job, or the one that was submitted in its place. */
+void slurm_delay(double delay_s);
 void slurm_check_spare(void);
 void slurm_prepare_requeue(void);
 bool slurm_ends_with_host(void);

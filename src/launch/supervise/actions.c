@@ -12,6 +12,7 @@
 #include "launch/supervise/rollback.h"
 #include "launch/supervise/supervision.h"
 #include "launch/task/residents.h"
+#include "store/rundir/run_file.h"
 
 /* ---- a start of mpirun ---- */
 
@@ -52,7 +53,8 @@ static void tell_relaunch(struct supervision *s)
     if (told)
         cause_tell_failure(&s->cause, failure, sizeof failure);
     bool is_own = script_news_note_restart(&s->cause.script, &s->task);
-    s->task.result->restarts += !is_own;
+    bool is_retry = s->task.supervisor.next.follows_outage; /* The outage has had its line. */
+    s->task.result->restarts += !is_own && !is_retry;
     s->task.result->hosts_lost += (uint32_t)json_array_size(lost);
     json_t *extra =
         json_pack("{s:s, s:i, s:O, s:o*, s:o*, s:s*}", "cause", cause, "restarts",
@@ -68,7 +70,8 @@ static void tell_relaunch(struct supervision *s)
                   (json_int_t)(s->task.places->is_alone ? 0 : count_planned(s)));
     if (told && step_recipe_is_used(&s->job_step)) /* No step will end that the line could await. */
         json_object_update_new(event, json_pack("{s:b, s:s}", "own", true, "cause", told));
-    monitor_show_event(&s->monitor, event);
+    if (!is_retry)
+        monitor_show_event(&s->monitor, event);
     json_decref(event);
     json_decref(extra);
     json_decref(lost);
@@ -226,6 +229,7 @@ static void start(struct supervision *s, bool by_standby)
     s->task.watch = s->next_watch;
     s->next_watch.events_fd = -1;
     cause_begin(&s->cause);
+    s->monitor.losses.poison[0] = '\0';
     monitor_begin(&s->monitor);
     requests_begin(&s->requests);
     mpirun_close(&s->mpirun);
@@ -342,25 +346,50 @@ static void announce(struct supervision *s, bool goes_on)
     s->cause.has_named_hosts = goes_on;
 }
 
-/* Announces the wait to the user, through --notify and in the status. */
-static void tell_waiting(struct supervision *s, uint32_t members)
+/* Shows a wait in the status, and tells --notify of a new one. */
+static void show_waiting(struct supervision *s, const char *text, bool is_new)
 {
-    char text[160];
     struct run_status status;
-    snprintf(text, sizeof text,
-             "only %u worker%s fit on the hosts that answer, expected at least %u: waiting %g s",
-             members, members == 1 ? "" : "s", s->task.supervisor.policy.min_workers,
-             s->task.supervisor.policy.wait_s);
-    task_say(&s->task, "%s", text);
-    task_notify(&s->task, "waiting", text, NULL, s->task.starts.best_step);
+    if (is_new)
+        task_notify(&s->task, "waiting", text, NULL, s->task.starts.best_step);
     if (rundir_read_status(s->task.settings->rundir, &status, NULL) != ONWARD_OK)
         return;
     snprintf(status.state, sizeof status.state, "waiting");
     snprintf(status.text, sizeof status.text, "%.255s", text);
     status.told[0] = '\0';
+    status.incarnation = s->task.incarnation;
     status.exit_code = -1;
     rundir_write_status(s->task.settings->rundir, &status,
                         NULL); /* A full disk keeps the old status. */
+}
+
+static void tell_waiting(struct supervision *s, uint32_t members)
+{
+    char text[160];
+    snprintf(text, sizeof text,
+             "only %u worker%s fit on the hosts that answer, expected at least %u: waiting %g s",
+             members, members == 1 ? "" : "s", s->task.supervisor.policy.min_workers,
+             s->task.supervisor.policy.wait_s);
+    task_say(&s->task, "%s", text);
+    show_waiting(s, text, true);
+}
+
+static void tell_outage(struct supervision *s, uint32_t pause_s, bool is_new)
+{
+    char failure[FAILURE_BYTES], limit[32], text[FAILURE_BYTES + 128];
+    const struct supervisor *supervisor = &s->task.supervisor;
+    cause_describe_outage(&s->cause, failure, sizeof failure);
+    cause_name_duration(supervisor->outage.until_s - supervisor->now_s, limit, sizeof limit);
+    snprintf(text, sizeof text, "outage: %.160s; trying again in %u s, and for up to %s", failure,
+             pause_s, limit);
+    json_t *extra =
+        json_pack("{s:s, s:i}", "text", run_file_mend_text(text), "pause_s", (int)pause_s);
+    rundir_event(s->task.settings->rundir, "outage", s->task.watch.status.epoch,
+                 s->task.starts.best_step, extra, NULL);
+    json_decref(extra);
+    if (is_new)
+        task_say(&s->task, "onward: %s", text);
+    show_waiting(s, text, is_new);
 }
 
 /* The kills that follow make the processes report their exits too, which would hide the culprit.
@@ -413,6 +442,8 @@ static void kill_mpirun(struct supervision *s)
     struct aftermath aftermath = cause_weigh(&s->cause);
     if (cause_blame_spare(&s->cause, &aftermath))
         health_release(&s->health, s->job_step.nodes.is_new);
+    else if (cause_excuses_hosts(&s->cause))
+        health_acquit(&s->health);
     task_tell(&s->task,
               (struct supervisor_event){.type = SUPERVISOR_AFTERMATH, .aftermath = aftermath});
 }
@@ -465,13 +496,34 @@ static void list_unhealthy(struct supervision *s)
 static void plan_parting(struct supervision *s)
 {
     const struct run_status *status = &s->task.watch.status;
-    bool has_copies =
-        s->task.supervisor.changeover.is_asked || s->task.settings->allotment->command.restarts;
+    bool has_copies = s->task.supervisor.changeover.is_asked ||
+                      s->task.settings->allotment->command.restarts || s->flush.saved_step > 0;
     bool has_saved_all = has_copies && status->exit_code == EXIT_RESUMABLE &&
                          status->checkpoint_step >= status->step;
     bool is_ours = rundir_check_fence(s->task.settings->rundir, NULL) == ONWARD_OK;
     s->parting.before = is_ours ? 0 : s->task.incarnation + 1;
     s->parting.removes_copies = is_ours && (s->task.watch.complete || has_saved_all);
+}
+
+/* If the withdrawal fails, the controller has just taken the request. */
+static void withdraw_yield(struct supervision *s)
+{
+    task_tell_type(&s->task, requests_withdraw_yield(&s->requests) ? SUPERVISOR_YIELD_DROPPED
+                                                                   : SUPERVISOR_YIELD_TAKEN);
+}
+
+static void end_task(struct supervision *s)
+{
+    while (job_step_await_stop(&s->job_step)) {
+        signals_look(&s->signals);
+        leadership_look(&s->leadership);
+    }
+    flush_close(&s->flush);
+    flush_update_status(&s->flush);
+    list_unhealthy(s);
+    cause_end_task(&s->cause);
+    plan_parting(s);
+    job_step_conclude(&s->job_step);
 }
 
 void actions_carry_out(struct supervision *s, const struct supervisor_action *action)
@@ -495,6 +547,18 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
     case DO_TELL_SAVING:
         cause_announce_saving(&s->cause);
         break;
+    case DO_TELL_OUTAGE:
+        tell_outage(s, action->count, action->flag);
+        break;
+    case DO_LOOK_FOR_WORK:
+        monitor_look_for_work(&s->monitor, action->flag);
+        break;
+    case DO_TELL_HANG:
+        monitor_tell_hang(&s->monitor, action->count, action->flag);
+        break;
+    case DO_FLUSH:
+        flush_begin(&s->flush, !s->rollback.is_due);
+        break;
     case DO_CLAIM:
         claim(s, action->flag);
         break;
@@ -514,9 +578,7 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
         requests_ask_yield(&s->requests, action->flag);
         break;
     case DO_WITHDRAW_YIELD:
-        /* If the withdrawal fails, the controller has just taken the request. */
-        task_tell_type(&s->task, requests_withdraw_yield(&s->requests) ? SUPERVISOR_YIELD_DROPPED
-                                                                       : SUPERVISOR_YIELD_TAKEN);
+        withdraw_yield(s);
         break;
     case DO_TELL_YIELDED:
         requests_tell_yielded(&s->requests);
@@ -529,14 +591,7 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
         kill_mpirun(s);
         break;
     case DO_END:
-        while (job_step_await_stop(&s->job_step)) {
-            signals_look(&s->signals);
-            leadership_look(&s->leadership);
-        }
-        list_unhealthy(s);
-        plan_parting(s);
-        cause_end_task(&s->cause);
-        job_step_conclude(&s->job_step);
+        end_task(s);
         break;
     }
 }

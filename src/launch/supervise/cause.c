@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 
 #include "base/match.h"
@@ -12,6 +13,7 @@
 #include "launch/follow/event.h"
 #include "launch/follow/failure.h"
 #include "launch/follow/rank_words.h"
+#include "store/checkpoint/flush.h"
 #include "store/rundir/run_file.h"
 
 void cause_begin(struct cause *cause)
@@ -20,6 +22,7 @@ void cause_begin(struct cause *cause)
     cause->is_bad_input = cause->had_lost_daemon = false;
     cause->has_named_hosts = true;
     cause->script.wish = WISH_NONE;
+    cause->diagnosis = (struct diagnosis){.is_taken = false};
     rank_ends_clear(&cause->ends);
 }
 
@@ -39,6 +42,59 @@ void cause_note_lost_host(struct cause *cause, const struct place *place, bool w
 static bool has_lost_host(const struct cause *cause)
 {
     return mpirun_lost_host(cause->monitor->mpirun) || cause->lost_host[0];
+}
+
+void cause_ask_for_memory_kill(struct cause *cause, const char *host)
+{
+    const struct places *places = cause->task->places;
+    const struct place *place = places->is_alone ? places->list : places_find(places, host);
+    if (place)
+        keepers_tell(&cause->task->keepers, task_host_index(cause->task, place),
+                     json_pack("{s:s}", "order", "memory"));
+}
+
+void cause_take_memory_kill(struct cause *cause, uint32_t host, int64_t limit_mib)
+{
+    struct task *task = cause->task;
+    snprintf(task->result->memory_kill, sizeof task->result->memory_kill,
+             "the kernel has killed a process on host %.63s for lack of memory; the limit there is "
+             "%lld MiB",
+             task->places->list[host].host.name, (long long)limit_mib);
+    task_warn(task, task->result->memory_kill);
+}
+
+/* Once the incarnation has its outcome, the launcher itself kills the ranks. */
+void cause_take_rank_end(struct cause *cause, const json_t *call)
+{
+    if (cause->task->supervisor.run.outcome != OUTCOME_NONE)
+        return;
+    cause_ask_for_memory_kill(cause, event_text(call, "host"));
+    rank_ends_take_call(&cause->ends, call);
+    diagnosis_take_call(&cause->diagnosis, call);
+}
+
+/* Programs fail too when a host is lost, or when the launcher kills their peer. */
+static struct program_failure diagnose(const struct cause *cause, int *errno_value)
+{
+    *errno_value = 0;
+    return cause->lost_host[0] || cause->had_lost_daemon || cause->ends.kills ||
+                   cause->script.wish == WISH_END || step_recipe_is_used(cause->job_step)
+               ? (struct program_failure){.is_known = false}
+               : diagnosis_make(&cause->diagnosis, cause->monitor, errno_value);
+}
+
+bool cause_sees_outage(const struct cause *cause)
+{
+    const struct program_failure failure = diagnose(cause, &(int){0});
+    return supervisor_sees_outage(&cause->task->supervisor, &failure,
+                                  monitor_newest_step(cause->monitor));
+}
+
+bool cause_excuses_hosts(const struct cause *cause)
+{
+    const struct program_failure failure = diagnose(cause, &(int){0});
+    return cause_sees_outage(cause) || supervisor_sees_bug(&cause->task->supervisor, &failure,
+                                                           monitor_newest_step(cause->monitor));
 }
 
 /* Returns the process whose exit ended the incarnation, or NULL if none is known. After the loss of
@@ -140,6 +196,31 @@ bool cause_tell_failure(const struct cause *cause, char *text, size_t text_bytes
     return is_named;
 }
 
+void cause_describe_outage(const struct cause *cause, char *text, size_t text_bytes)
+{
+    if (!rank_ends_describe(&cause->ends, text, text_bytes))
+        snprintf(text, text_bytes, "the program fails as it starts");
+    else if (!cause->task->settings->has_fixed_ranks)
+        snprintf(text, text_bytes, "the program fails");
+    struct words words = {text, strlen(text), text_bytes};
+    if (cause->errno_value)
+        words_add(&words, " (%s)", strerror(cause->errno_value));
+}
+
+void cause_name_duration(double seconds, char *text, size_t text_bytes)
+{
+    snprintf(text, text_bytes, seconds < 119.5 ? "%.0f s" : "%.0f minutes",
+             seconds < 119.5 ? seconds : seconds / 60);
+}
+
+/* A code with a recipe has members, but they hold nothing of it. */
+static bool is_flushable(const struct cause *cause)
+{
+    const struct job_step *step = cause->job_step;
+    return (!step->settings || step->record.layout.rank_count > 0) &&
+           flush_is_described(rundir_path(cause->task->settings->rundir));
+}
+
 /* Processes that fail by themselves in the first start will fail again, unless a host may be the
  * cause. */
 static bool may_be_accident(const struct cause *cause, enum outcome outcome,
@@ -190,8 +271,11 @@ struct aftermath cause_weigh(struct cause *cause)
         .is_complete = task->watch.complete,
         .is_poisoned = *cause->monitor->losses.poison != '\0',
         .is_unrecorded = monitor_find_unrecorded_end(cause->monitor, text, sizeof text) >= 0,
-        .is_bad_input = cause->is_bad_input || cause->monitor->plain->is_final || has_aborted ||
+        .is_bad_input = cause->is_bad_input || cause->monitor->plain->is_final ||
                         cause->script.wish == WISH_END,
+        .is_aborted = has_aborted,
+        .is_flushable = is_flushable(cause),
+        .failure = diagnose(cause, &cause->errno_value),
         .is_wanted = cause->script.wish == WISH_RESTART,
         .were_stuck = cause->monitor->detector.is_stuck,
         .has_crashes = cause->monitor->losses.crashes > 0,
@@ -226,7 +310,8 @@ bool cause_blame_spare(struct cause *cause, struct aftermath *aftermath)
     if (!step->settings || !*how || is_own_restart || cause->task->supervisor.stop.is_asked ||
         begins_with(how, "was killed") || cause->ends.kills || cause->lost_host[0] ||
         cause->had_lost_daemon || step->wish == JOB_STEP_TIMED_OUT ||
-        !step_nodes_doubt_spare(step, how, aftermath->step, aftermath->is_bad_input))
+        !step_nodes_doubt_spare(step, how, aftermath->step,
+                                aftermath->is_bad_input || aftermath->is_aborted))
         return false;
     cause->script.wish = WISH_NONE;
     cause->monitor->losses.poison[0] = '\0';
@@ -285,6 +370,8 @@ static void record_end(struct cause *cause)
         status.step = monitor_newest_step(cause->monitor);
     if (!task->watch.seen && task->starts.best_checkpoint > status.checkpoint_step)
         status.checkpoint_step = task->starts.best_checkpoint;
+    if (task->starts.last_step > status.step && status.epoch == 0) /* This start had no lineup. */
+        status.step = task->starts.last_step;
     if (rundir_check_fence(task->settings->rundir, NULL) == ONWARD_ERR_FENCED)
         return; /* The status and the log belong to another launcher. */
     struct run_told told;
@@ -407,11 +494,17 @@ static void end_stopped(struct cause *cause, enum task_ending ending)
 {
     char text[CAUSE_BYTES + ERROR_TEXT_BYTES];
     struct words words = words_start(text, sizeof text);
-    if (ending == ENDING_STOPPED_EARLY)
+    const struct task *task = cause->task;
+    bool is_saved =
+        task->starts.best_checkpoint >= task->starts.last_step && task->starts.best_checkpoint > 0;
+    bool is_unsaved = ending == ENDING_STOPPED_ABRUPTLY && !is_saved;
+    if (ending == ENDING_STOPPED_ABRUPTLY && is_saved)
+        words_add(&words, "stopped as asked; it can be resumed");
+    else if (ending == ENDING_STOPPED_EARLY)
         words_add(&words, "stopped as asked before the program had opened it; it can be resumed");
     else if (ending == ENDING_STOPPED_WAITING)
         words_add(&words, "stopped as asked while it waited for hosts; it can be resumed");
-    else if (ending == ENDING_STOPPED_UNSAVED)
+    else if (ending == ENDING_STOPPED_ABRUPTLY)
         words_add(
             &words,
             "stopped as asked, without a checkpoint of the newest step: %s; it can be resumed",
@@ -419,13 +512,42 @@ static void end_stopped(struct cause *cause, enum task_ending ending)
     else
         words_add(&words, "%s; it is not started again, %s", cause->text, cause->disk_error.text);
     end_result(cause->task, EXIT_RESUMABLE, "stopped", text);
-    if (ending == ENDING_STOPPED_UNSAVED)
+    cause->task->result->has_outage = ending == ENDING_NO_ROOM;
+    if (is_unsaved)
         tell_end(cause, "stopped as asked, without a checkpoint of the newest step; it can be "
                         "resumed");
     if (ending == ENDING_NO_ROOM) {
         snprintf(text, sizeof text, "it is not started again, %s", cause->disk_error.text);
         tell_end(cause, text);
     }
+}
+
+/* If the members have ended the incarnation, their text does not say how the workers died. */
+static void end_repeated(struct cause *cause)
+{
+    char losses[256] = "", what[CAUSE_BYTES + sizeof losses + 2];
+    const struct task *task = cause->task;
+    if (task->supervisor.run.outcome == OUTCOME_ENDED)
+        losses_describe(&cause->monitor->losses, task->settings->rundir, task->watch.status.step,
+                        losses, sizeof losses);
+    snprintf(what, sizeof what, "%s%s%s", cause->text, *losses ? ": " : "", losses);
+    fail(cause, what, "it did so in the start before, too, and is not started again");
+}
+
+static void end_outage(struct cause *cause)
+{
+    char failure[FAILURE_BYTES], duration[32], why[96];
+    struct task *task = cause->task;
+    const struct supervisor *supervisor = &task->supervisor;
+    cause_describe_outage(cause, failure, sizeof failure);
+    cause_name_duration(supervisor->now_s - supervisor->outage.until_s +
+                            supervisor->policy.outage_s,
+                        duration, sizeof duration);
+    snprintf(why, sizeof why, "the outage has lasted for %s (--wait)", duration);
+    fail(cause, failure, why);
+    if (task->settings->has_fixed_ranks)
+        snprintf(task->result->told, sizeof task->result->told, "%.400s; %s", failure, why);
+    task->result->has_outage = true;
 }
 
 static void conclude(struct cause *cause, enum task_ending ending)
@@ -444,7 +566,7 @@ static void conclude(struct cause *cause, enum task_ending ending)
         break;
     case ENDING_STOPPED_EARLY:
     case ENDING_STOPPED_WAITING:
-    case ENDING_STOPPED_UNSAVED:
+    case ENDING_STOPPED_ABRUPTLY:
     case ENDING_NO_ROOM:
         end_stopped(cause, ending);
         break;
@@ -468,13 +590,16 @@ static void conclude(struct cause *cause, enum task_ending ending)
             fail(cause, cause->text, "it is not started again");
         break;
     case ENDING_REPEATED:
-        fail(cause, cause->text, "it did so in the start before, too, and is not started again");
+        end_repeated(cause);
         break;
     case ENDING_STUCK:
         end_stuck(cause);
         break;
     case ENDING_NO_BUDGET:
         fail(cause, cause->text, "no restart is left (--max-restarts)");
+        break;
+    case ENDING_OUTAGE:
+        end_outage(cause);
         break;
     case ENDING_ERROR:
         if (task->supervisor.starts > 0) /* A refused start leaves no trace. */
@@ -490,7 +615,6 @@ void cause_announce_saving(struct cause *cause)
         "the task cannot go on: mpirun starts once more, so that its programs save their step");
     if (cause->task->supervisor.stop.ending != ENDING_NONE)
         conclude(cause, cause->task->supervisor.stop.ending);
-    cause->monitor->losses.poison[0] = '\0';
 }
 
 /* A stop, lost hosts and another launcher say nothing against the site. */

@@ -4,6 +4,7 @@
 #define LAUNCH_CAUSE_H
 
 #include "launch/job_step/job_step.h"
+#include "launch/supervise/diagnosis.h"
 #include "launch/supervise/monitor.h"
 #include "launch/supervise/rank_ends.h"
 #include "launch/supervise/requests.h"
@@ -16,6 +17,8 @@ struct cause {
     struct monitor *monitor;
     const struct yield *yield;
     struct job_step *job_step;
+    struct diagnosis diagnosis;
+    int errno_value; /* that the failed program has met, once cause_weigh has run */
     struct script_news script;
     struct rank_ends ends;
     struct error disk_error; /* why the newest claim could not be written */
@@ -31,6 +34,17 @@ void cause_begin(struct cause *cause);
 /* Remembers the first working host that the launcher has lost. */
 void cause_note_lost_host(struct cause *cause, const struct place *place, bool was_silent);
 
+/* Asks the host of a lost process whether the kernel has just killed one, and takes the answer. */
+void cause_ask_for_memory_kill(struct cause *cause, const char *host);
+void cause_take_memory_kill(struct cause *cause, uint32_t host, int64_t limit_mib);
+
+/* Takes the call by which a member tells how its rank has ended. */
+void cause_take_rank_end(struct cause *cause, const json_t *call);
+/* By what is known so far: whether the incarnation fails for an outage, and whether it fails for
+ * that or for a bug. */
+bool cause_sees_outage(const struct cause *cause);
+bool cause_excuses_hosts(const struct cause *cause);
+
 /* Gathers the facts about the incarnation. Call it once, when its mpirun is dead. */
 struct aftermath cause_weigh(struct cause *cause);
 /* Returns whether a job step's new spare may have caused the failure (job_step/step_nodes.h). The
@@ -45,6 +59,10 @@ void cause_describe_with_hosts(const struct cause *cause, char *text, size_t tex
 /* Writes the failure in the words of a user with fixed ranks. Returns whether the text names the
  * ranks or hosts that have failed. */
 bool cause_tell_failure(const struct cause *cause, char *text, size_t text_bytes);
+
+/* Writes the failure with the system's error. */
+void cause_describe_outage(const struct cause *cause, char *text, size_t text_bytes);
+void cause_name_duration(double seconds, char *text, size_t text_bytes);
 
 /* Tells of a start that only saves. The result gets its words now, because that start replaces what
  * the launcher knows of the cause. */

@@ -3,6 +3,10 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/actions.c \
 	src/launch/supervise/cause.c \
 	src/launch/supervise/cause.h \
+	src/launch/supervise/diagnosis.c \
+	src/launch/supervise/diagnosis.h \
+	src/launch/supervise/flush.c \
+	src/launch/supervise/flush.h \
 	src/launch/supervise/health.c \
 	src/launch/supervise/health.h \
 	src/launch/supervise/last_step.c \

@@ -177,6 +177,15 @@ void health_release(struct health *health, const bool *is_marked)
             release(health, &health->task->places->list[host]);
 }
 
+void health_acquit(struct health *health)
+{
+    if (health->failed_step < 0)
+        return;
+    blame_acquit(&health->blame, health->failed_step);
+    health->failed_step = -1;
+    settle(health);
+}
+
 /* ---- evidence ---- */
 
 static int64_t number_or_unknown(const json_t *facts, const char *key)
@@ -402,6 +411,7 @@ static void take_loss(struct health *health, const json_t *lost)
     if (has_fixed_ranks && kind == EVIDENCE_FAILURE)
         json_object_set(facts, "subtask", json_object_get(lost, "rank"));
     accuse(health, event_text(lost, "host"), kind, facts, text);
+    health->failed_step = kind == EVIDENCE_FAILURE ? event_number(lost, "step") : -1;
     json_decref(facts);
     if (*health->monitor->losses.poison) {
         blame_acquit(&health->blame, event_number(lost, "step"));
@@ -437,7 +447,7 @@ void health_open(struct health *health)
     health->explained = json_object();
     health->stepped_s = clock_now_s();
     inherit_all(health, health_record_load(rundir_path(health->task->settings->rundir)), NULL);
-    health->acquitted_step = -1;
+    health->acquitted_step = health->failed_step = -1;
 }
 
 void health_close(struct health *health)

@@ -25,7 +25,7 @@ struct health {
         double at_s;                /* 0: none */
     } lost_daemon, survived_daemon; /* the newest, and the newest whose host still answered */
     uint32_t least_hosts;           /* that the job step needs, or 0 */
-    int64_t step, acquitted_step;
+    int64_t step, acquitted_step, failed_step;
     double look_s, stepped_s;
 };
 
@@ -36,6 +36,8 @@ void health_close(struct health *health);
 void health_look(struct health *health);
 void health_take_evidence(struct health *health, const json_t *facts);
 void health_see_event(struct health *health, const json_t *event);
+/* Withdraws the evidence of the newest failure, for which no host was at fault after all. */
+void health_acquit(struct health *health);
 /* Drops the evidence against each host that is marked. */
 void health_release(struct health *health, const bool *is_marked);
 /* The loss of this process will count as a hang. */

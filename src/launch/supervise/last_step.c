@@ -51,8 +51,6 @@ static int commit(struct task *task, int64_t step, void *state, size_t bytes, st
         return code;
     task->watch.status.step = task->watch.status.checkpoint_step = step;
     rundir_write_status(task->settings->rundir, &task->watch.status, NULL);
-    task_say(task, "step %lld is saved; `onward resume %s' goes on from there", (long long)step,
-             id.task);
     return ONWARD_OK;
 }
 

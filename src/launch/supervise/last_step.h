@@ -7,7 +7,7 @@
 
 #include "launch/task/task.h"
 
-/* Call this when no process of the task is left. It tells the outcome itself. */
+/* Call this when no process of the task is left. It warns of an error itself. */
 void last_step_commit(struct task *task);
 void last_step_discard(const struct task *task);
 

@@ -220,6 +220,36 @@ static void look_at_opening(struct monitor *monitor)
     task_warn(monitor->task, text);
 }
 
+/* ---- ranks that end no step ---- */
+
+void monitor_look_for_work(struct monitor *monitor, bool is_anew)
+{
+    const struct detector *detector = &monitor->detector;
+    if (!stacks_ask_for_work(&detector->stacks, &monitor->task->keepers, detector->beats, is_anew))
+        task_tell_type(monitor->task, SUPERVISOR_WORK_SEEN);
+}
+
+/* Ranks that are left alone are not asked for their stacks, since that would cut a sleep short. */
+void monitor_tell_hang(struct monitor *monitor, double limit_s, bool restarts)
+{
+    char text[VIEWER_LINE_BYTES];
+    struct task *task = monitor->task;
+    if (restarts) {
+        if (detector_tell_idle(&monitor->detector, &task->watch.status, limit_s, text, sizeof text))
+            task_cut_off(task, OUTCOME_CUT_OFF, text);
+        return;
+    }
+    snprintf(
+        text, sizeof text,
+        "the program has been idle for %.0f s after step %lld. onward leaves it alone, since %s",
+        limit_s, (long long)monitor_newest_step(monitor),
+        task->supervisor.run.hang.step <= task->supervisor.hung_step + 1 &&
+                task->supervisor.hung_step > 0
+            ? "a restart has not changed that"
+            : "no restart is left");
+    task_warn(task, text);
+}
+
 /* ---- a run directory that cannot be written ---- */
 
 /* Writes to a nearly full disk fail and succeed in turn, so a failure or a recovery is reported

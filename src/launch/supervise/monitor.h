@@ -75,6 +75,10 @@ void monitor_show_event(struct monitor *monitor, const json_t *event);
 /* Takes a host's answer to the question whether its processes work. */
 void monitor_note_activity(struct monitor *monitor, enum activity activity);
 
+/* These carry out DO_LOOK_FOR_WORK and DO_TELL_HANG. */
+void monitor_look_for_work(struct monitor *monitor, bool is_anew);
+void monitor_tell_hang(struct monitor *monitor, double limit_s, bool restarts);
+
 /* Returns true if the status or the heartbeats show that the program has opened its task. */
 bool monitor_has_opened(const struct monitor *monitor);
 /* Returns true if the controller has been silent for longer than its limit. */

@@ -143,9 +143,9 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
     else if (!strcmp(kind, "request") && is_running)
         value = request_queue_fetch(&task->requests);
     else if (!strcmp(kind, "script") && (is_current || is_of_step))
-        value = script_news_take(&s->cause.script, task, message);
+        value = script_news_take(&s->cause.script, task, message, cause_sees_outage(&s->cause));
     else if (!strcmp(kind, "rank_end") && is_running)
-        rank_ends_take_call(&s->cause.ends, task, message);
+        cause_take_rank_end(&s->cause, message);
     else if (!strcmp(kind, "processes") && is_running)
         detector_take_processes(&s->monitor.detector, message);
     else if (!strcmp(kind, "confirm"))
@@ -178,8 +178,14 @@ static void take_message(void *context, uint32_t host, const json_t *message)
         tell_of_host(s, SUPERVISOR_HOST_DELAYED, host);
     else if (json_object_get(message, "activity"))
         monitor_note_activity(&s->monitor, (enum activity)event_number(message, "activity"));
+    else if (json_object_get(message, "memory_kill"))
+        cause_take_memory_kill(&s->cause, host, event_number(message, "memory_kill"));
+    else if (json_object_get(message, "works"))
+        task_tell_type(&s->task, SUPERVISOR_WORK_SEEN);
     else if (json_object_get(message, "job_step"))
         job_step_take_tasks(&s->job_step, host, message);
+    else if (json_object_get(message, "flushed"))
+        flush_take(&s->flush, host, message);
     else if (json_object_get(message, "ending"))
         note_ending(s);
     else
@@ -280,6 +286,25 @@ static void notify_of_slow(struct supervision *s, const json_t *event)
     task_notify(&s->task, "slow", event_text(event, "text"), NULL, event_number(event, "step"));
 }
 
+/* Later starts of this launcher tell how many steps they have lost. */
+static void tell_if_anew(struct supervision *s, const json_t *epoch)
+{
+    char text[VIEWER_LINE_BYTES];
+    struct task *task = &s->task;
+    if (task->starts.earlier_step <= 0 || task->supervisor.starts > 1 || s->chores.has_told_anew ||
+        strcmp(event_text(epoch, "source"), "start") != 0 || task->settings->has_commands ||
+        task->watch.status.step_count >= RUNDIR_ENDLESS_STEPS ||
+        rundir_read_rewind(task->settings->rundir) == task->incarnation)
+        return;
+    s->chores.has_told_anew = true;
+    snprintf(
+        text, sizeof text,
+        "the task begins at step 0: it had reached step %lld, but left no checkpoint, and these "
+        "hosts have no copy of its state",
+        (long long)task->starts.earlier_step);
+    task_warn(task, text);
+}
+
 static void take_event(void *context, const json_t *logged)
 {
     struct supervision *s = context;
@@ -302,12 +327,18 @@ static void take_event(void *context, const json_t *logged)
         notify_of_slow(s, event);
     losses_note(&s->monitor.losses, event);
     requests_event(&s->requests, event);
-    health_see_event(&s->health, event);
+    diagnosis_take_event(&s->cause.diagnosis, event);
+    if (!strcmp(what, "lost"))
+        cause_ask_for_memory_kill(&s->cause, event_text(event, "host"));
+    if (strcmp(what, "lost") != 0 || !cause_excuses_hosts(&s->cause))
+        health_see_event(&s->health, event);
     detector_event(&s->monitor.detector, event);
     rank_ends_take_event(&s->cause.ends, &s->task, event);
     /* The members write no checkpoint of a code with a recipe, whose stop has a line of its own. */
     if (!step_recipe_is_used(&s->job_step) || !strstr(event_text(event, "text"), "(--end-time)"))
         monitor_show_event(&s->monitor, event);
+    if (!strcmp(what, "epoch"))
+        tell_if_anew(s, event);
     json_decref(event);
 }
 
@@ -347,11 +378,14 @@ static void tell_progress(struct supervision *s)
         .cannot_spawn = status->spawns_barred,
         .is_too_few = status->exit_code == EXIT_TOO_FEW,
         .is_resumable = status->exit_code == EXIT_RESUMABLE,
+        .is_writing = status->in_flight.shared.bytes > 0,
         .have_all_left = s->task.supervisor.state == TASK_SETTLING && have_all_left(s),
         .members = status->workers + status->spares + status->vacant + status->slow.removed,
         .workers = status->workers,
         .keeps_shards = status->keeps_shards,
         .least_workers = s->job_step.settings ? 0 : status->least_workers, /* see layout.h */
+        .step = monitor_newest_step(&s->monitor),
+        .moved_s = beats_moved_s(s->monitor.detector.beats, clock_now_s()),
         .leaves_until_s = s->monitor.timing.leaves_until_s};
     progress.has_status &= status->epoch > 0 || status->exit_code >= 0;
     task_tell(&s->task,
@@ -447,7 +481,7 @@ static void look_while_waiting(struct supervision *s)
     struct error error;
     if (rundir_check_fence(s->task.settings->rundir, &error) == ONWARD_ERR_FENCED)
         task_fail(&s->task, &error);
-    if (s->task.supervisor.state != TASK_WAITING_FOR_HOSTS)
+    if (!task_is_waiting(&s->task))
         return;
     host_changes_look(&s->task, &s->host_watch);
     joins_look(&s->joins, false);
@@ -513,6 +547,7 @@ void observe(struct supervision *s)
     signals_look_at_batch(&s->signals);
     leadership_look(&s->leadership);
     growth_look(&s->growth);
+    flush_look(&s->flush);
     if (s->standby.child.pid > 0 && (s->standby.child.ended || mpirun_gives_up(&s->standby)))
         task_tell_type(&s->task, SUPERVISOR_STANDBY_FAILED);
     /* mpirun takes up to a second from its report of a lost host to its end. */
@@ -528,6 +563,7 @@ void observe(struct supervision *s)
         look_at_incarnation(s);
     else if (supervisor->state < TASK_ENDING)
         look_while_waiting(s);
-    if (supervisor->state < TASK_SWEEPING)
+    if (supervisor->state < TASK_SWEEPING || supervisor->state == TASK_PAUSING ||
+        supervisor->state == TASK_FLUSHING)
         do_chores(s);
 }

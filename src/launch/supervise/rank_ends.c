@@ -44,12 +44,10 @@ void rank_ends_take_event(struct rank_ends *ends, const struct task *task, const
     }
 }
 
-/* Once the incarnation has its outcome, the launcher itself kills the ranks. */
-void rank_ends_take_call(struct rank_ends *ends, const struct task *task, const json_t *call)
+void rank_ends_take_call(struct rank_ends *ends, const json_t *call)
 {
-    if (task->supervisor.run.outcome == OUTCOME_NONE)
-        add(&ends->told, event_number(call, "rank"), event_text(call, "host"),
-            event_text(call, "ended"), event_text(call, "text"));
+    add(&ends->told, event_number(call, "rank"), event_text(call, "host"),
+        event_text(call, "ended"), event_text(call, "text"));
 }
 
 bool rank_ends_describe(const struct rank_ends *ends, char *text, size_t text_bytes)

@@ -14,7 +14,7 @@ struct rank_ends {
 /* Accepts any event of the log. */
 void rank_ends_take_event(struct rank_ends *ends, const struct task *task, const json_t *event);
 /* Takes the call by which a member of `onward torchrun' tells how its rank has ended. */
-void rank_ends_take_call(struct rank_ends *ends, const struct task *task, const json_t *call);
+void rank_ends_take_call(struct rank_ends *ends, const json_t *call);
 
 /* Returns false if no end is known. */
 bool rank_ends_describe(const struct rank_ends *ends, char *text, size_t text_bytes);

@@ -155,7 +155,8 @@ static const char *refuse_while_waiting(const struct task *task, const struct ru
     if (!strcmp(request->request, "stop"))
         return NULL;
     if (!has_hosts && strcmp(request->request, "scale") != 0)
-        return "the task waits for hosts";
+        return task->supervisor.state == TASK_PAUSING ? "the task waits for the end of an outage"
+                                                      : "the task waits for hosts";
     if (request->count < task->settings->allotment->min_workers)
         return "expected at least as many workers as --min, and as the program needs";
     bool is_valid = !has_hosts || host_changes_parse(request->hosts, &hosts);

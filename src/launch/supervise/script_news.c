@@ -46,7 +46,8 @@ static bool may_be_of_host(struct script_news *news, const struct task *task, co
 }
 
 /* The first error of an incarnation decides. The other ranks then raise for lack of their peer. */
-static json_t *take_error(struct script_news *news, const struct task *task, const json_t *call)
+static json_t *take_error(struct script_news *news, const struct task *task, const json_t *call,
+                          bool is_outage)
 {
     char reason[sizeof news->reason];
     const char *text = event_text(call, "text");
@@ -61,20 +62,23 @@ static json_t *take_error(struct script_news *news, const struct task *task, con
                  "onward has failed to restore step %lld on rank %lld: %.300s. %s",
                  event_number(call, "step"), event_number(call, "rank"), text,
                  ends ? "All saved state is kept, and no host is blamed" : "It tries once more");
-        note_wish(news, ends ? WISH_END : WISH_RESTART, reason);
+        /* Unless the system has an error, a start without the preloader may help. */
+        if (!is_outage || (!ends && event_number(call, "errno") == 0))
+            note_wish(news, ends ? WISH_END : WISH_RESTART, reason);
         json_decref(news->failed);
         news->failed = json_deep_copy(call);
     }
     return news->wish == WISH_NONE ? NULL : json_string(news->wish == WISH_END ? "end" : "restart");
 }
 
-json_t *script_news_take(struct script_news *news, struct task *task, const json_t *call)
+json_t *script_news_take(struct script_news *news, struct task *task, const json_t *call,
+                         bool is_outage)
 {
     struct error error;
     const char *what = event_text(call, "what"), *text = event_text(call, "text");
     bool is_unsaved = !strcmp(what, "unsaved");
     if (!strcmp(what, "error"))
-        return take_error(news, task, call);
+        return take_error(news, task, call, is_outage);
     if (is_unsaved || !strcmp(what, "warning"))
         warn_once(news, task, text);
     else if (!strcmp(what, "remark"))

@@ -25,7 +25,8 @@ struct script_news {
 };
 
 /* Returns the value of the answer, or NULL. */
-json_t *script_news_take(struct script_news *news, struct task *task, const json_t *call);
+json_t *script_news_take(struct script_news *news, struct task *task, const json_t *call,
+                         bool is_outage);
 /* Returns whether the start that is being claimed follows a WISH_RESTART, and records that. */
 bool script_news_note_restart(struct script_news *news, struct task *task);
 void script_news_close(struct script_news *news);

@@ -53,6 +53,9 @@ static void ask_for_stop(struct task *task, int number)
         return;
     task->result->signal = number;
     task_tell(task, (struct supervisor_event){.type = SUPERVISOR_STOP, .flag = true});
+    if (number == SIGTERM && task->settings->job.requeues && !isatty(STDERR_FILENO) &&
+        !task->settings->plain)
+        return; /* A preemption ends with one line. */
     task_say(task, "onward: SIG%s: asked the task to stop, with a checkpoint%s",
              portable_signal_name(number),
              number == SIGINT        ? "; Ctrl-C once more kills it"
@@ -158,6 +161,7 @@ static void take_end_time(struct task *task, double job_end_s)
         (request.end_time_s == task->end_time_s && task->end_time_s == task->settings->end_time_s))
         return;
     bool is_news = request.end_time_s != task->end_time_s && !supervisor->stop.is_asked;
+    is_news &= task->end_time_s > 0 || left_s <= endless_s;
     if (is_news && left_s > endless_s)
         task_say(task, "onward: the job has no time limit any more");
     else if (is_news)
@@ -192,7 +196,7 @@ static void shed_lost_hosts(struct signals *signals)
     struct hosts lost = {.list = NULL};
     uint32_t count = 0;
     if (!task->supervisor.policy.by_batch || task->supervisor.state == TASK_REACHING ||
-        task->supervisor.state >= TASK_ENDING)
+        task->supervisor.state >= TASK_FLUSHING)
         return;
     for (uint32_t host = 0; host < task->places->count; host++)
         count += is_lost(task, host);

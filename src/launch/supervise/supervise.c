@@ -14,15 +14,25 @@
 #include "launch/supervise/last_step.h"
 #include "launch/supervise/rollback.h"
 #include "launch/supervise/supervision.h"
+#include "store/checkpoint/flush.h"
+#include "store/io/file.h"
 
-/* A restart waits so long for a full disk, unless --wait says otherwise. */
-static const double default_disk_s = 300;
-static const double kill_limit_s = 5;
+static const double kill_limit_s = 5, default_idle_s = 600;
 
 void supervise_defaults(struct supervise_settings *settings)
 {
     settings->stop_s = 60;
     settings->settle_s = 10;
+}
+
+/* The workers of farms, gangs and recipes only watch commands, and know no steps of theirs. */
+static double find_idle_limit_s(const struct supervise_settings *settings)
+{
+    const char *text = getenv("ONWARD_IDLE_LIMIT_S");
+    double given_s = text ? strtod(text, NULL) : 0;
+    if (settings->hang_s >= 0 || settings->plain || settings->has_commands)
+        return 0;
+    return given_s >= 1 ? given_s : default_idle_s;
 }
 
 static void open_supervisor(struct supervision *s)
@@ -39,10 +49,14 @@ static void open_supervisor(struct supervision *s)
         .stop_s = settings->stop_s,
         .settle_s = settings->settle_s,
         .grace_s = settings->grace_s,
-        .disk_s = settings->wait_s > 0 ? settings->wait_s : default_disk_s,
+        .disk_s = settings->outage_s > 0 ? settings->outage_s : SUPERVISE_OUTAGE_S,
+        .outage_s = settings->outage_s,
+        .idle_s = find_idle_limit_s(settings),
         .health_check_s = getenv(HEALTH_CHECK_VARIABLE) ? HEALTH_CHECK_LIMIT_S : 0,
         .job_end_s = settings->end_time_s > 0 ? now_s + left_s + settings->job.lead_s : 0,
         .is_new = settings->incarnation <= 1,
+        .is_requeued = settings->job.is_requeued && s->task.starts.earlier_step > 0,
+        .is_flushable = !settings->job_step && flush_is_described(rundir_path(settings->rundir)),
         .is_plain = settings->plain != NULL,
         .is_resident = settings->residents.relay != NULL,
         .refills = settings->respawns && !settings->has_commands,
@@ -88,6 +102,16 @@ static int open_detector(struct supervision *s, struct error *error)
     return detector_open(&s->monitor.detector, &settings, error);
 }
 
+/* A script prints no traceback that lies in this folder (python/onward/_script/errors.py). */
+static void forget_earlier_failures(const struct task *task)
+{
+    char path[PATH_MAX];
+    last_step_discard(task);
+    if (file_join(path, sizeof path, rundir_path(task->settings->rundir), "logs/tracebacks",
+                  NULL) == ONWARD_OK)
+        file_remove_tree(path);
+}
+
 static int open_parts(struct supervision *s, struct error *error)
 {
     /* An enclosing task may have set these variables. */
@@ -104,6 +128,9 @@ static int open_parts(struct supervision *s, struct error *error)
         code = child_adopt_orphans(error);
     if (code == ONWARD_OK)
         code = leadership_open(&s->leadership, error);
+    struct run_status earlier;
+    if (rundir_read_status(s->task.settings->rundir, &earlier, NULL) == ONWARD_OK)
+        s->task.starts.earlier_step = earlier.step;
     open_supervisor(s);
     if (code == ONWARD_OK)
         code = leadership_inherit(&s->leadership, s->cause.text, sizeof s->cause.text, error);
@@ -114,7 +141,7 @@ static int open_parts(struct supervision *s, struct error *error)
     s->health.least_hosts = s->job_step.record.layout.node_count;
     health_open(&s->health);
     if (s->task.settings->succession.won.term == 0)
-        last_step_discard(&s->task);
+        forget_earlier_failures(&s->task);
     s->host_watch.path = s->leadership.host_file;
     host_watch_start(&s->host_watch);
     if (code == ONWARD_OK)
@@ -150,6 +177,7 @@ static void decide(struct supervision *s, struct supervisor_actions *actions)
 
 static void close_parts(struct supervision *s)
 {
+    flush_close(&s->flush);
     signals_stop_listening(&s->signals);
     growth_close(&s->growth);
     if (s->leadership.has_left)
@@ -203,7 +231,7 @@ int supervise(const struct supervise_settings *settings, struct supervise_result
     s->task.starts.best_checkpoint = -1;
     s->signals.task = s->requests.task = s->joins.task = s->growth.task = s->leadership.task =
         s->job_step.task = s->plain.task = s->monitor.task = s->health.task = s->cause.task =
-            &s->task;
+            s->flush.task = &s->task;
     s->plain.mpirun = s->monitor.mpirun = &s->mpirun;
     s->monitor.plain = &s->plain;
     s->health.monitor = s->cause.monitor = &s->monitor;

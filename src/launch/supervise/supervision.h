@@ -9,6 +9,7 @@
 #include "launch/pool/growth.h"
 #include "launch/pool/joins.h"
 #include "launch/supervise/cause.h"
+#include "launch/supervise/flush.h"
 #include "launch/supervise/health.h"
 #include "launch/supervise/leadership.h"
 #include "launch/supervise/rollback.h"
@@ -17,6 +18,7 @@
 /* When the launcher next does each of its periodic jobs. */
 struct chores {
     double look_s, metrics_s, evidence_s;
+    bool has_told_anew;
     double slow_quiet_s; /* until then --notify is not told of slow workers */
 };
 
@@ -35,6 +37,7 @@ struct supervision {
     struct monitor monitor;
     struct requests requests;
     struct rollback rollback;
+    struct flush flush;
     struct signals signals;
     struct cause cause;
     struct health health;

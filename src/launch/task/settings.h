@@ -13,6 +13,9 @@ struct job_step_settings;
 struct notify;
 struct plain_settings;
 
+/* An outage is waited out for so long, unless --wait says otherwise. */
+enum { SUPERVISE_OUTAGE_S = 900 };
+
 /* How this launcher is replaced, and whether it replaces one itself. */
 struct succession {
     json_t *charter;  /* how a keeper starts a successor; NULL: the task ends with its launcher */
@@ -29,6 +32,7 @@ struct supervise_settings {
     double detect_s;         /* a member or host that is silent for longer is taken for dead */
     double hang_s;           /* time limit for a worker's step; see beats.h */
     double wait_s;           /* how long to wait for hosts if there are too few */
+    double outage_s;         /* how long an outage is waited out */
     double start_s;          /* how long a start may show no work; see monitor.h */
     double stop_s;           /* time limit for the task to accept a stop request */
     double settle_s;         /* time limit for mpirun to exit after the task has ended */
@@ -45,6 +49,7 @@ struct supervise_settings {
         bool give_back;          /* hosts that are drained go back to Slurm */
         struct node_range nodes; /* of --grow */
         bool requeues;           /* A stop leads to the job's next allocation. */
+        bool is_requeued;        /* An earlier allocation has run the job's script. */
         bool follows_limit;      /* end_time_s is the job's limit, which may change, */
         double lead_s;           /* less this time. */
         bool ends_with_host;     /* The batch system kills the launcher after a host's loss. */
@@ -75,6 +80,8 @@ struct supervise_result {
     bool has_progressed; /* A step was completed under this launcher. */
     bool has_restart_file;  /* A plain program has written a restart file under this launcher. */
     bool cannot_go_on;      /* Another allocation would only begin the line anew. */
+    bool has_outage;        /* An outage has ended the task, so a later allocation may go on. */
+    char memory_kill[192];  /* tells of the newest kill for lack of memory, or is "" */
     bool has_moved;         /* The task goes on under another launcher. */
     bool was_asked_to_stop; /* An operator requested the stop. */
     double seconds;         /* since the first start */

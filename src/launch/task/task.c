@@ -50,6 +50,12 @@ const struct supervised_host *task_host(const struct task *task, const struct pl
     return &task->supervisor.hosts[task_host_index(task, place)];
 }
 
+bool task_is_waiting(const struct task *task)
+{
+    return task->supervisor.state == TASK_WAITING_FOR_HOSTS ||
+           task->supervisor.state == TASK_PAUSING;
+}
+
 void task_say(struct task *task, const char *format, ...)
 {
     char text[2 * VIEWER_LINE_BYTES];
@@ -106,8 +112,7 @@ bool task_take_request(struct task *task, struct run_request *request)
 void task_put_request(struct task *task, struct run_request *request)
 {
     struct error error;
-    if (task->supervisor.state ==
-        TASK_WAITING_FOR_HOSTS) /* The next start uses the hosts as they are by then. */
+    if (task_is_waiting(task)) /* The next start uses the hosts as they are by then. */
         return;
     if (request_queue_put(&task->requests, request, &error) != ONWARD_OK)
         task_warn(task, error.text);

@@ -25,6 +25,7 @@ struct task {
     struct {
         int64_t count;                      /* of mpirun, including standbys that were given up */
         int64_t best_step, best_checkpoint; /* the furthest that earlier incarnations got */
+        int64_t earlier_step;               /* in the status, as this launcher began */
         int64_t last_step;                  /* how far the last incarnation with a lineup got */
     } starts;
     enum batch_shedding shedding;
@@ -47,6 +48,9 @@ void task_fail_start(struct task *task, const struct error *error);
 const struct supervised_host *task_host(const struct task *task, const struct place *place);
 uint32_t task_host_index(const struct task *task, const struct place *place);
 
+/* Whether the task waits for hosts, or for the end of an outage. No controller runs then. */
+bool task_is_waiting(const struct task *task);
+
 /* Shows a line to the user, without logging it. */
 void task_say(struct task *task, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Writes a warning to the event log. */
@@ -62,8 +66,7 @@ void task_notify(const struct task *task, const char *event, const char *text, c
  * is not a valid request is moved away, with a warning in the event log. */
 bool task_take_request(struct task *task, struct run_request *request);
 
-/* Sends a request to the controller. Does nothing while the task waits for hosts, because no
- * controller runs then. */
+/* Sends a request to the controller. Does nothing while the task waits. */
 void task_put_request(struct task *task, struct run_request *request);
 void task_put_host_request(struct task *task, const char *verb, const char *host, const char *by);
 

@@ -4,6 +4,7 @@
 #include "mpi/program_calls.h"
 #include "runtime/controller/waits.h"
 #include "runtime/member/fault.h"
+#include "store/checkpoint/flush.h"
 
 #include <string.h>
 
@@ -77,6 +78,10 @@ static void take_arrays(struct onward *ow, const struct message *message, size_t
         ow->control->arrays[i].data = NULL;
         ow->control->arrays[i].slabs = NULL;
     }
+    /* A kept state has no copies. After an error the next lineup tries again, and until then the
+     * launcher saves by a start of the program. */
+    if (message->array_count > 0 && strcmp(ow->control->arrays->name, CHECKPOINT_KEPT_BYTES) != 0)
+        (void)flush_describe(ow->run.path, ow->control->arrays, message->array_count, NULL);
 }
 
 void control_take_warning(struct onward *ow, const char *text)
@@ -148,6 +153,9 @@ void control_take(struct onward *ow, const void *bytes, size_t size)
         control_feed(ow,
                      (struct controller_event){.type = EVENT_OCCUPIED, .member = message.member});
         break;
+    case MESSAGE_NAN:
+        control_take_nan(ow, &message);
+        break;
     case MESSAGE_RESTS:
         controller_save_resting(ow->control->core, message.step);
         break;
@@ -186,6 +194,8 @@ void control_tick(struct onward *ow)
     control_serve(ow);
     control_look_at_newcomers(ow);
     control_change_overdue(ow);
+    if (control_take_signal(ow))
+        control_stop_for_signal(ow);
     if (now_ns >= control->timers.request_ns)
         look_for_request(ow, now_ns);
     if (now_ns >= control->timers.status_ns) {
@@ -392,6 +402,7 @@ void control_opened(struct onward *ow, const struct seats *before)
                  (struct controller_event){.type = EVENT_OPENED, .epoch = control->opened.epoch});
     if (ow->dedicated) /* A worker on the same core goes first, because the files below can wait. */
         sleep_ns(GIVE_WAY_NS);
+    control_tell_origin(ow);
     control_tell_members(ow, before);
     control_open_pace(ow);
     control_tell_service(ow);

@@ -13,8 +13,10 @@
 #include "runtime/controller/control_end.h"
 #include "runtime/controller/control_hosts.h"
 #include "runtime/controller/control_members.h"
+#include "runtime/controller/control_nan.h"
 #include "runtime/controller/control_pace.h"
 #include "runtime/controller/control_saved.h"
+#include "runtime/controller/control_signal.h"
 #include "runtime/controller/control_status.h"
 #include "runtime/controller/control_verify.h"
 #include "runtime/controller/epoch.h"
@@ -38,7 +40,8 @@ struct control {
     uint32_t array_count;
     /* The previous incarnation's last status. before.task is "" if there is none. */
     struct run_status before;
-    struct run_told told;            /* the losses and the epoch that are already logged */
+    struct run_told told; /* the losses and the epoch that are already logged */
+    bool has_told_origin;
     bool started;                    /* the core has had EVENT_START */
     struct controller_action opened; /* the newest ACTION_OPEN_EPOCH or ACTION_WAIT */
     char cause[CAUSE_BYTES];         /* cause of the current change (epoch.h); "": not known yet */
@@ -59,6 +62,8 @@ struct control {
     struct planned_change change;
     struct spawns spawns;
     struct attempt attempt; /* the newest checkpoint attempt */
+    struct control_nan nan;
+    struct control_signal signal;
     struct control_saved saved;
     struct control_copies copies;
     struct control_verdicts verdicts;
@@ -71,6 +76,8 @@ struct control {
 enum { CLAIM_LIMIT_S = 3600 }; /* the longest wait for the launcher's claim */
 /* Opens the run directory and the core. Member 0 calls this before the first epoch. */
 int control_create(struct onward *ow);
+/* Without a launcher, says whether the first lineup has found the state of an earlier run. */
+void control_tell_origin(struct onward *ow);
 /* Makes this member the controller, with the core's state from the last opening. */
 int control_take_over(struct onward *ow);
 void control_destroy(struct onward *ow);
@@ -106,6 +113,7 @@ void control_waits(struct onward *ow, const struct seats *before);
 
 /* control_request.c: handles the oldest request and logs the answer. False if none was read. */
 bool control_take_request(struct onward *ow);
+void control_stop_for_signal(struct onward *ow);
 
 /* control_act.c */
 void control_feed(struct onward *ow, struct controller_event event);

@@ -3,7 +3,9 @@
  * bounds how deep that nests (one action leads to at most one result). */
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "base/say.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
 
@@ -15,6 +17,8 @@ void control_warn(struct onward *ow, const char *format, ...)
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     control_event(ow, "warning", json_pack("{s:s}", "text", text));
+    if (!getenv("ONWARD_INCARNATION")) /* No launcher shows the log. */
+        say("warning: %s", text);
 }
 
 void control_order(struct onward *ow, struct message message, bool workers_only)

@@ -150,6 +150,7 @@ static bool states_agree(struct onward *ow, const struct message *message)
     control_warn(
         ow, "checkpoint of step %lld: it is not taken, since the workers hold different states",
         (long long)message->step);
+    attempt->differing_number = message->attempt;
     control_order(ow, (struct message){.kind = ORDER_COMPARE}, true);
     control_feed(ow,
                  (struct controller_event){.type = EVENT_CHECKPOINT_FAILED, .step = message->step});
@@ -164,6 +165,7 @@ void control_take_shard(struct onward *ow, const struct message *received, size_
         !states_agree(ow, &message))
         return;
     struct worker_shard *shard = shard_of(ow, &message);
+    control_note_shard_look(ow, &message);
     shard->shard = message.shard;
     shard->shared = (struct run_flight){0};
     if (shard == attempt->shards && message.metric_count <= RUNDIR_METRICS) {
@@ -262,7 +264,7 @@ static struct checkpoint_keep what_to_keep(const struct onward *ow)
 }
 
 /* Returns NULL if out of memory. */
-static struct commit *make_commit(const struct onward *ow, int64_t step)
+static struct commit *make_commit(struct onward *ow, int64_t step)
 {
     struct commit *commit = calloc(1, sizeof *commit);
     if (!commit)
@@ -272,6 +274,7 @@ static struct commit *make_commit(const struct onward *ow, int64_t step)
     commit->id = handle_checkpoint_id(ow, controller_epoch(ow->control->core), step);
     commit->fence = rundir_fence(ow->control->rundir);
     commit->keep = what_to_keep(ow);
+    commit->keep.nan_step = control_nan_step(ow);
     commit->keep.fence = &commit->fence;
     commit->keep.known = &ow->control->attempt.listed;
     return commit;
@@ -317,7 +320,9 @@ static int fill_commit(const struct onward *ow, struct commit *commit, struct er
 {
     const struct control *control = ow->control;
     uint32_t size = controller_worker_count(control->core);
-    commit->metric = best_metric(ow);
+    bool has_nan = commit->keep.nan_step > 0 && commit->id.step >= commit->keep.nan_step;
+    commit->metric =
+        has_nan ? (struct checkpoint_metric){CHECKPOINT_NOT_FINITE, 1} : best_metric(ow);
     commit->array_count = control->array_count;
     memcpy(commit->arrays, control->arrays, sizeof commit->arrays);
     commit->shard_count = size < control->attempt.shard_count ? size : control->attempt.shard_count;
@@ -360,6 +365,7 @@ static int begin_commit(struct onward *ow, int64_t step, struct error *error)
                          before->is_there || before->is_told
                              ? "old ones are being removed still"
                              : "the one before is being committed still");
+    control_settle_nan(ow);
     struct commit *commit = make_commit(ow, step);
     if (!commit)
         return error_set(error, ONWARD_ERR_MEMORY, "no memory to commit it");

@@ -37,6 +37,7 @@ struct attempt {
     uint32_t metric_count;
     int64_t sum_number; /* the attempt whose first shard gave state_sum */
     uint64_t state_sum;
+    int64_t differing_number; /* the newest attempt whose shards had different sums */
 };
 
 /* Allocates shard records for the `size` workers of a new epoch, and drops the old records. */

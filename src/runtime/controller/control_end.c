@@ -41,6 +41,10 @@ static int record_completion(struct onward *ow, struct error *error)
     if (!control->end.is_unsaved)
         return rundir_write_completion(control->rundir, &completion, error);
     int code = rundir_check_fence(control->rundir, error);
+    if (code == ONWARD_OK && control->attempt.differing_number == control->attempt.number)
+        return error_set(error, ONWARD_ERR_GAVE_UP,
+                         "the final state is not saved, since the workers hold different states: "
+                         "each has to update a replicated array alike");
     return code != ONWARD_OK ? code
                              : error_set(error, ONWARD_ERR_STOPPED,
                                          "the final state could not be written to %s; make room "

@@ -81,7 +81,6 @@ static int control_admit_inputs(struct onward *ow, struct inputs **inputs)
     return code;
 }
 
-/* Stores the inputs, and says so if the task goes on from an earlier run. */
 static void control_keep_inputs(struct onward *ow)
 {
     struct control *control = ow->control;
@@ -90,9 +89,21 @@ static void control_keep_inputs(struct onward *ow)
         return;
     if (inputs_keep(control->inputs, control->rundir, &error) != ONWARD_OK)
         control_warn(ow, "%s", error.text);
-    if (ow->run.incarnation > 1)
+}
+
+void control_tell_origin(struct onward *ow)
+{
+    struct control *control = ow->control;
+    if (!control->inputs || ow->run.incarnation == 1 || control->has_told_origin)
+        return;
+    control->has_told_origin = true;
+    if (control->opened.source != SOURCE_FRESH || ow->options.service)
         say("task %s goes on from what its earlier run has stored in %s", ow->options.task,
             ow->run.path);
+    else
+        say("task %s begins at step 0: its earlier run has left no checkpoint in %s, and these "
+            "hosts have no copy of its state",
+            ow->options.task, ow->run.path);
 }
 
 /* ---- opening ---- */
@@ -238,6 +249,7 @@ void control_destroy(struct onward *ow)
 {
     if (!ow->control)
         return;
+    control_release_signal(ow);
     control_release_commit(ow);
     control_forget_waits(ow);
     inputs_watch(ow->control->inputs, ow->control->rundir, true);

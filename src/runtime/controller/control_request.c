@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/say.h"
 #include "core/place.h"
 #include "runtime/controller/control.h"
 #include "store/rundir/rundir_request.h"
@@ -254,6 +255,15 @@ static void answer(struct onward *ow, struct run_request *request)
         control_note_cause(ow, "%s", cause);
     }
     tell(ow, request, is_accepted, changes, reason);
+}
+
+void control_stop_for_signal(struct onward *ow)
+{
+    if (controller_is_stopping(ow->control->core))
+        return;
+    say("SIGTERM: task %s stops, with a checkpoint if the time allows", ow->options.task);
+    control_stay_awake(ow, duration_ns(1)); /* mpirun may soon kill its ranks. */
+    answer(ow, &(struct run_request){.request = "stop", .by = "SIGTERM"});
 }
 
 bool control_take_request(struct onward *ow)

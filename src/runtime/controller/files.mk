@@ -19,7 +19,11 @@ libruntime_la_SOURCES += \
 	src/runtime/controller/control_hosts.h \
 	src/runtime/controller/control_members.c \
 	src/runtime/controller/control_members.h \
+	src/runtime/controller/control_nan.c \
+	src/runtime/controller/control_nan.h \
 	src/runtime/controller/control_open.c \
+	src/runtime/controller/control_signal.c \
+	src/runtime/controller/control_signal.h \
 	src/runtime/controller/control_pace.c \
 	src/runtime/controller/control_pace.h \
 	src/runtime/controller/control_request.c \

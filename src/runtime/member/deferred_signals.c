@@ -1,7 +1,9 @@
 /* deferred_signals.c - see deferred_signals.h. */
 #include "runtime/member/deferred_signals.h"
 
+#include <errno.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -15,7 +17,11 @@ static const double delay_s = 10;
 /* A look at the handlers takes several system calls, which is too much for each short step. */
 static const double look_every_s = 0.01;
 
-static bool is_open;
+/* Slurm and mpirun both send a SIGTERM. A much later one comes from an impatient person. */
+static const double same_stop_s = 5;
+
+static bool is_open, catches_stop;
+static sem_t stops;
 static double look_s;
 static struct deferred {
     atomic_bool has_come;
@@ -72,6 +78,56 @@ void deferred_signals_open(void)
     pthread_atfork(NULL, NULL, release_child); /* Without it, children only inherit the mask. */
 }
 
+static void defer_stop(int number)
+{
+    static double first_s;
+    first_s = first_s > 0 ? first_s : clock_now_s();
+    defer(number);
+    sem_post(&stops);
+    if (clock_now_s() > first_s + same_stop_s && signal(number, SIG_DFL) != SIG_ERR)
+        raise(number);
+}
+
+static void release_stop(void)
+{
+    struct sigaction now;
+    if (sigaction(SIGTERM, NULL, &now) == 0 && now.sa_handler == defer_stop)
+        signal(SIGTERM, SIG_DFL);
+}
+
+void deferred_signals_catch_stop(void)
+{
+    struct sigaction before;
+    if (is_open || sigaction(SIGTERM, NULL, &before) != 0 || before.sa_handler != SIG_DFL)
+        return;
+    pthread_atfork(NULL, NULL, release_stop); /* Without it, a child needs a second signal. */
+    catches_stop = true;
+    sem_init(&stops, 0, 0);
+    sigaction(SIGTERM, &(struct sigaction){.sa_handler = defer_stop, .sa_flags = SA_RESTART}, NULL);
+}
+
+bool deferred_signals_catches_stop(void)
+{
+    return catches_stop;
+}
+
+void deferred_signals_await_stop(void)
+{
+    while (sem_wait(&stops) != 0 && errno == EINTR)
+        continue;
+}
+
+void deferred_signals_end_wait(void)
+{
+    sem_post(&stops);
+}
+
+void deferred_signals_close(void)
+{
+    release_stop();
+    catches_stop = false;
+}
+
 static void deliver(struct deferred *deferred, int number)
 {
     const struct sigaction deadly = {.sa_handler = SIG_DFL};
@@ -84,11 +140,8 @@ static void deliver(struct deferred *deferred, int number)
 
 void deferred_signals_begin_step(void)
 {
-    if (!is_open)
-        return;
-    double now_s = clock_now_s();
-    if (now_s >= look_s) {
-        look_s = now_s + look_every_s;
+    if (is_open && clock_now_s() >= look_s) {
+        look_s = clock_now_s() + look_every_s;
         take_handlers();
         mask(SIG_UNBLOCK);
     }
@@ -97,8 +150,8 @@ void deferred_signals_begin_step(void)
         if (!deferred->has_come)
             continue;
         if (deferred->steps++ == 0)
-            deferred->due_s = now_s + delay_s;
-        if (deferred->steps > DELAY_STEPS && now_s > deferred->due_s)
+            deferred->due_s = clock_now_s() + delay_s;
+        if (deferred->steps > DELAY_STEPS && clock_now_s() > deferred->due_s)
             deliver(deferred, shield_signal(i));
     }
 }

@@ -90,6 +90,10 @@ struct onward {
     struct state *state;
     struct kept *kept;     /* NULL: the state is in protected arrays */
     struct verify *verify; /* NULL: nothing is verified */
+    struct {
+        int64_t step, epoch; /* of the newest comparison */
+        const char *array;   /* that has differed, or NULL */
+    } replicas;              /* see verify_replicas.c */
     struct worker *worker;
     struct control *control; /* NULL: this member is not the controller */
 };

@@ -11,7 +11,7 @@
 
 struct onward;
 
-enum { WARNING_BYTES = 256 };
+enum { WARNING_BYTES = 256, NAN_FIRST_LOOK = 1 /* of a worker in its lineup */ };
 
 /* These messages travel on the control communicator. Their fixed size allows one kind of buffer and
  * one bound. */
@@ -39,7 +39,8 @@ enum message_kind {
     MESSAGE_OCCUPIED,   /* relay: it has a program, and the seats show it as vacant */
     ORDER_DEAL,         /* controller, to worker 0: pace.deal, and array_count ranges behind it */
     MESSAGE_RESTS,      /* worker 0: no step follows soon, so a checkpoint must be of this one */
-    MESSAGE_PROGRAM     /* the program's own data, after a struct program_head (service.c) */
+    MESSAGE_NAN,    /* worker: nan_arrays after step; text names one; code: NAN_FIRST_LOOK or 0 */
+    MESSAGE_PROGRAM /* the program's own data, after a struct program_head (service.c) */
 };
 
 /* What comes after a checkpoint that was ordered. */
@@ -67,6 +68,7 @@ struct message {
     double took_s;     /* how long writing the shard took */
     double stall_s;
     uint64_t state_sum;       /* with a shard: checksum of all replicated state; 0: not known */
+    uint64_t nan_arrays;      /* by nan_bit; with a shard only if is_looked_at */
     struct run_copies copies; /* in a report */
     struct run_flight partner, shared; /* in a report: the worker's transfers in progress */
     struct checkpoint_shard shard;
@@ -77,6 +79,7 @@ struct message {
     struct run_metric metrics[RUNDIR_METRICS];
     int32_t code;
     bool is_last; /* in a report: the task has no step after `step` */
+    bool is_looked_at;
     struct wait_point wait;
     char text[WARNING_BYTES];
 };

@@ -184,6 +184,8 @@ static void plan_next(struct onward *ow)
     int64_t fixed = copies->cadence.is_each_step ? 1 : ow->options.local_steps;
     copies->next_step =
         fixed > 0 ? (ow->complete_step / fixed + 1) * fixed : ow->complete_step + copies->interval;
+    if (copies->failed_step > ow->complete_step && copies->failed_step < copies->next_step)
+        copies->next_step = copies->failed_step;
     /* A script has gone on while its copy was written. */
     copies->begin_ns = loan && loan->bytes ? loan->filled_ns : clock_ns();
     copies->begin_step = ow->complete_step;
@@ -219,7 +221,7 @@ static void recall_failures(struct onward *ow)
     ow->state->copies.observed_since_ns = clock_ns() - 1000 * seen.observed_us;
 }
 
-void copies_opened(struct onward *ow, const struct copy_id *from)
+void copies_opened(struct onward *ow, const struct copy_id *from, int64_t steps_lost)
 {
     int64_t saved_step = ow->state->copies.saved_step;
     /* Forget a checkpoint newer than complete_step: the change could not restore it. */
@@ -235,8 +237,10 @@ void copies_opened(struct onward *ow, const struct copy_id *from)
                                         .flight = ow->state->copies.flight,
                                         .cadence = first_cadence(ow),
                                         .saved_step = is_usable ? saved_step : -1};
-    if (own_state_loan(ow))
+    if (own_state_loan(ow)) {
         recall_failures(ow);
+        ow->state->copies.failed_step = ow->complete_step + steps_lost;
+    }
     unread_forget(ow);
     flight_opened(ow);
     ow->state->copies.times.processor_ns = partner_processor_ns(flight_partner(ow));

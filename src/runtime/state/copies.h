@@ -36,6 +36,7 @@ struct copies_clocks {
 /* This worker's schedule and record of copies. Only the files copies*.c use the fields. */
 struct copies {
     int64_t next_step;   /* when to write next */
+    int64_t failed_step; /* The start before got so far. A bug will end this one there too. */
     int64_t whole_step;  /* this epoch's newest complete set; -1: none */
     int64_t newest_step; /* the newest copy, until all workers agree on it; -1: none */
     bool has_failed;     /* this worker could not write its newest copy */
@@ -65,7 +66,7 @@ struct copies {
 
 /* Call this when an epoch opens with the state of complete_step. `from` is the set that supplied
  * the state. The field shard_count is 0 if the state did not come from copies. */
-void copies_opened(struct onward *ow, const struct copy_id *from);
+void copies_opened(struct onward *ow, const struct copy_id *from, int64_t steps_lost);
 /* Writes this worker's copy if one is due, and removes obsolete sets. All workers call this between
  * steps. Returns true if they must wait for a transfer, and call again. Check transport_loss_seen
  * afterwards. */

@@ -33,7 +33,7 @@ struct local_id slots_local_id(const struct onward *ow, uint64_t *bytes)
     for (uint32_t i = 0; i < ow->array_count; i++)
         bytes[i] = ow->state->protected[i].bytes;
     return (struct local_id){.place = handle_place(ow),
-                             .signature = state_signature(ow),
+                             .signature = checkpoint_signature(ow->arrays, ow->array_count),
                              .incarnation = ow->run.incarnation,
                              .array_count = ow->array_count,
                              .bytes = bytes,

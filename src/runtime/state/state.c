@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "base/memory.h"
 #include "runtime/state/refusals.h"
@@ -270,23 +269,6 @@ void *onward_write(struct onward *ow, int array)
         return NULL;
     }
     return slots_incoming(ow, (uint32_t)array);
-}
-
-/* Hashes the arrays' names, types and shapes, to detect mismatched members before they exchange
- * state. */
-uint64_t state_signature(const struct onward *ow)
-{
-    uint64_t signature = 0;
-    for (uint32_t i = 0; i < ow->array_count; i++) {
-        struct checkpoint_array array = ow->arrays[i];
-        array.data = NULL;
-        array.slabs = NULL;
-        array.slab_count = 0;
-        memset(array.labels, 0, sizeof array.labels); /* descriptions may differ */
-        memset(array.unit, 0, sizeof array.unit);
-        signature = XXH64(&array, sizeof array, signature);
-    }
-    return signature;
 }
 
 void state_sizes(const struct onward *ow, uint64_t *replicated_bytes, uint64_t *sharded_bytes)

@@ -46,7 +46,6 @@ void state_follow_pointers(struct onward *ow);
 void state_free_initial(struct protected_array *array);
 /* Returns the mappable file that contains `address` of an array, or a zeroed struct. */
 struct pages_file state_find_file(const struct onward *ow, const void *address);
-uint64_t state_signature(const struct onward *ow);
 /* Adds up the sizes of the replicated arrays, and of the sharded arrays across all workers. */
 void state_sizes(const struct onward *ow, uint64_t *replicated_bytes, uint64_t *sharded_bytes);
 /* Returns this member's share of the host's available memory. It is divided among the host's

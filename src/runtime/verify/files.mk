@@ -7,5 +7,6 @@ libruntime_la_SOURCES += \
 	src/runtime/verify/verify_host.h \
 	src/runtime/verify/verify_log.c \
 	src/runtime/verify/verify_parts.h \
+	src/runtime/verify/verify_replicas.c \
 	src/runtime/verify/verify_state.c \
 	src/runtime/verify/verify_trial.c

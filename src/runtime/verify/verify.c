@@ -131,6 +131,9 @@ static void plan(struct onward *ow)
         verify->double_step = rhythm_next_doubled(verify->every, verify->doubled_step, costs);
     if (compares)
         verify->compare_step = smaller(verify->compare_step, ow->options.step_count);
+    /* A mistake of the program shows early. */
+    if (compares && step < FIRST_TALK_STEPS && verify->every == RHYTHM_AUTO)
+        verify->compare_step = smaller(verify->compare_step, FIRST_TALK_STEPS);
     verify->next_step = smaller(smaller(verify->compare_step, verify->double_step), talk_step);
     if (step >= ow->options.step_count)
         verify->next_step = INT64_MAX;

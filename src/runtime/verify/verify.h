@@ -66,6 +66,13 @@ uint64_t verify_sum_of_state(const struct onward *ow);
  * steps). */
 void verify_want_comparison(struct onward *ow);
 
+#define VERIFY_REPLICAS_RULE                                                                       \
+    "each worker has to update a replicated array alike, and not rank 0 alone"
+/* Checks that rule without --verify. Call this between two steps. It is collective, and returns
+ * false after a loss. */
+bool verify_compare_replicas(struct onward *ow);
+void verify_report_replicas(const struct onward *ow, struct change_report *report);
+
 /* Returns whether this is a doubled step, which compares each subtask's own contribution. */
 bool verify_wants_each_subtask(const struct onward *ow);
 /* Call this before a contribution is added to a sum; in a doubled step it records the checksum.

@@ -166,8 +166,8 @@ static enum verify_way blame_program(struct onward *ow, const struct verdict *ve
     }
     snprintf(text, sizeof text,
              "%s: %s follows the program, not a host: the rank, the time, or state that is not "
-             "protected (--verify off ends this check)",
-             steps, item);
+             "protected%s (--verify off ends this check)",
+             steps, item, ow->verify->trial.core.is_doubled ? "" : ": " VERIFY_REPLICAS_RULE);
     return give_up(ow, text);
 }
 
@@ -286,6 +286,7 @@ enum verify_way verify_settle_change(struct onward *ow)
 void verify_report(const struct onward *ow, struct change_report *report)
 {
     const struct verify *verify = ow->verify;
+    verify_report_replicas(ow, report);
     report->reached_step = verify && !shards_any(ow) ? verify->reached_step : -1;
     if (!verify || verify->wrong.member == 0)
         return;

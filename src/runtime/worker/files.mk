@@ -9,6 +9,8 @@ libruntime_la_SOURCES += \
 	src/runtime/worker/kept_shards.h \
 	src/runtime/worker/leave.c \
 	src/runtime/worker/leave.h \
+	src/runtime/worker/nan_look.c \
+	src/runtime/worker/nan_look.h \
 	src/runtime/worker/pieces.c \
 	src/runtime/worker/pieces.h \
 	src/runtime/worker/roll_call.c \

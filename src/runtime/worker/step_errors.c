@@ -2,7 +2,9 @@
 #include "runtime/worker/step_errors.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "base/say.h"
 #include "mpi/program_calls.h"
 #include "runtime/member/watchdog.h"
 #include "runtime/state/refusals.h"
@@ -76,9 +78,24 @@ static void on_abort(void *context, int status)
                            status);
 }
 
+static void on_wait_for_controller(void *context, const char *call)
+{
+    struct onward *ow = context;
+    char text[WARNING_BYTES];
+    snprintf(
+        text, sizeof text,
+        "rank %d waits in step %lld for the controller in a call on MPI_COMM_WORLD (%s), since "
+        "the setup has asked for its rank or size, or has duplicated it: use role.rank and "
+        "role.comm",
+        transport_rank(ow->transport), (long long)ow->complete_step, call);
+    if (!getenv("ONWARD_INCARNATION")) /* The program may not print why its task has failed. */
+        say("%s", text);
+    onward_give_up(ow, ONWARD_ERR_ORDER, text);
+}
+
 void step_errors_open(struct onward *ow)
 {
-    program_listen((struct program_listener){ow, on_failure, on_abort});
+    program_listen((struct program_listener){ow, on_failure, on_abort, on_wait_for_controller});
 }
 
 void step_errors_close(void)
@@ -92,6 +109,11 @@ void step_errors_begin(struct onward *ow, const struct onward_role *role)
 {
     if (ow->kept || ow->options.service)
         return;
+    if (ow->worker->errors.longest_ns == 0 && role->rank == 0 && program_has_dealt_over_world())
+        worker_warn(
+            ow, "the setup has used the size of MPI_COMM_WORLD, which counts the controller. Data "
+                "that is shared out by it lacks the controller's share: choose a worker's data in "
+                "the step, by role.first and role.count");
     ow->worker->errors.begin_ns = clock_ns();
     program_begin_step(role->comm, transport_spans_world(ow->transport));
 }

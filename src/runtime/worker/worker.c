@@ -291,7 +291,7 @@ void worker_forget_epoch(struct onward *ow)
     sums_cancel(ow);
     pieces_end(ow);
     deal_forget(ow);
-    ow->in_step = false;
+    ow->in_step = ow->worker->nan.is_told = false;
     ow->worker->telling.poll_ns = ow->worker->telling.report_ns = 0;
     ow->worker->telling.awaited_step = -1;
 }

@@ -7,6 +7,7 @@
 #include "runtime/worker/deal.h"
 #include "runtime/worker/ending.h"
 #include "runtime/worker/kept_shards.h"
+#include "runtime/worker/nan_look.h"
 #include "runtime/worker/pieces.h"
 #include "runtime/worker/speed.h"
 #include "runtime/worker/step_errors.h"
@@ -30,6 +31,7 @@ struct worker {
     struct sums sums;
     struct speed speed;
     struct deal deal;
+    struct nan_look nan;
     struct pieces pieces;
     struct ending ending;
     struct step_errors errors;

@@ -90,6 +90,7 @@ static int tell_shard(struct onward *ow, struct message *message, struct error *
     message->member = ow->member;
     message->epoch = ow->role.epoch;
     message->shard = ow->worker->checkpoint.shards[0];
+    nan_look_end_shard(ow, message);
     do {
         if (!(own_state_is_used(ow) ? tell_ranks : tell_slabs)(ow, message))
             return error_set(error, ONWARD_ERR_LIMIT, "too many messages are under way");
@@ -282,6 +283,7 @@ static void take_checkpoint(struct onward *ow, struct message *message,
     for (uint32_t i = 0; own_state_is_used(ow) && i < own_state_shard_count(ow); i++)
         ow->worker->checkpoint.own_lengths[i] = own_state_shard(ow, i).arrays->dims[0];
     worker_add_metrics(ow, message);
+    nan_look_begin_shard(ow, message);
     message->state_sum = ow->kept ? of_kept.layout : verify_sum_of_state(ow);
     const struct own_loan *loan = own_state_loan(ow);
     bool is_behind = !ow->worker->checkpoint.waits && begin_saving(ow, &writing);

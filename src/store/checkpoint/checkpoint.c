@@ -9,12 +9,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
+#include "base/nan.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_part.h"
 #include "store/checkpoint/slab.h"
 #include "store/io/file.h"
 #include "store/io/h5.h"
+#include "store/io/hash.h"
 #include "store/io/image.h"
 
 int checkpoint_directory(char *path, const char *run, struct error *error)
@@ -51,6 +54,29 @@ int checkpoint_shard_path(char *path, const char *run, int64_t step, const char 
     char directory[PATH_MAX];
     int code = checkpoint_shards_path(directory, run, step, error);
     return code != ONWARD_OK ? code : file_join(path, PATH_MAX, directory, file, error);
+}
+
+void checkpoint_name_shard(struct checkpoint_shard *shard, const struct checkpoint_id *id,
+                           uint32_t rank, uint32_t size)
+{
+    snprintf(shard->file, sizeof shard->file,
+             "r%03" PRIu32 "-of-%03" PRIu32 ".i%04" PRId64 ".e%04" PRId64 ".h5", rank, size,
+             id->incarnation, id->epoch);
+}
+
+uint64_t checkpoint_signature(const struct checkpoint_array *arrays, uint32_t array_count)
+{
+    uint64_t signature = 0;
+    for (uint32_t i = 0; i < array_count; i++) {
+        struct checkpoint_array array = arrays[i];
+        array.data = NULL;
+        array.slabs = NULL;
+        array.slab_count = 0;
+        memset(array.labels, 0, sizeof array.labels); /* descriptions may differ */
+        memset(array.unit, 0, sizeof array.unit);
+        signature = XXH64(&array, sizeof array, signature);
+    }
+    return signature;
 }
 
 void checkpoint_rows(uint64_t rows, uint32_t size, uint32_t rank, uint64_t *first, uint64_t *count)
@@ -252,9 +278,39 @@ int checkpoint_fill_shard(struct image *image, const struct checkpoint_id *id,
     int code = h5_put_text(image->file, "task", id->task, error);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers && code == ONWARD_OK; i++)
         code = h5_put_int(image->file, numbers[i].name, numbers[i].value, error);
-    for (uint32_t i = 0; i < array_count && code == ONWARD_OK; i++)
+    for (uint32_t i = 0; i < array_count && code == ONWARD_OK; i++) {
+        uint32_t first = image->region_count;
         code = add_part(image, &arrays[i], rank, size, error);
+        for (; first < image->region_count; first++)
+            image->regions[first].array = i;
+    }
     return code;
+}
+
+static int format_of(const struct checkpoint_array *array)
+{
+    return array->type == ONWARD_FLOAT    ? NAN_FLOAT32
+           : array->type == ONWARD_DOUBLE ? NAN_FLOAT64
+                                          : NAN_NONE;
+}
+
+uint64_t checkpoint_find_nan(const struct checkpoint_array *arrays, uint32_t array_count,
+                             uint32_t rank, uint32_t size)
+{
+    uint64_t found = 0;
+    for (const struct checkpoint_array *array = arrays; array < arrays + array_count; array++) {
+        uint64_t first = 0, count = 0, row_bytes = checkpoint_row_bytes(array);
+        if (!array->sharded)
+            checkpoint_rows(array->dims[0], size, rank, &first, &count);
+        uint64_t bytes = count * row_bytes;
+        for (uint32_t i = 0; array->sharded && i < array->slab_count; i++)
+            bytes += slab_elements(&array->slabs[i], array->ndims, array->dims) *
+                     h5_type_bytes(array->type);
+        if (array->data &&
+            nan_is_in((const char *)array->data + first * row_bytes, bytes, format_of(array)))
+            found |= nan_bit((uint64_t)(array - arrays));
+    }
+    return found;
 }
 
 struct checkpoint_staged {
@@ -262,14 +318,50 @@ struct checkpoint_staged {
     struct checkpoint_id id;
     struct checkpoint_shard shard;
     bool is_urgent;
+    struct staged_numbers {
+        struct image_region region;
+        int format;
+    } * numbers; /* where the staged copy has floating-point numbers */
+    uint32_t number_count;
 };
+
+/* Call this before image_take_in, which forgets the regions. */
+static int note_numbers(struct checkpoint_staged *staged, const struct checkpoint_array *arrays,
+                        struct error *error)
+{
+    const struct image *image = &staged->image;
+    if (!(staged->numbers = calloc(image->region_count + 1, sizeof *staged->numbers)))
+        return error_set(error, ONWARD_ERR_MEMORY, "out of memory to copy a shard");
+    for (uint32_t i = 0; i < image->region_count; i++)
+        if (format_of(&arrays[image->regions[i].array]) != NAN_NONE)
+            staged->numbers[staged->number_count++] = (struct staged_numbers){
+                image->regions[i], format_of(&arrays[image->regions[i].array])};
+    return ONWARD_OK;
+}
+
+/* A copy that cannot be mapped counts as finite. */
+static void find_staged_nan(struct checkpoint_staged *staged)
+{
+    const struct image *image = &staged->image;
+    char *base = staged->number_count == 0
+                     ? MAP_FAILED
+                     : mmap(NULL, image->taken_bytes, PROT_READ, MAP_SHARED, image->memory_fd, 0);
+    for (uint32_t i = 0; base != MAP_FAILED && i < staged->number_count; i++) {
+        const struct image_region *region = &staged->numbers[i].region;
+        if (nan_is_in(region->is_borrowed ? region->data : base + region->offset, region->bytes,
+                      staged->numbers[i].format))
+            staged->shard.nan_arrays |= nan_bit(region->array);
+    }
+    if (base != MAP_FAILED)
+        munmap(base, image->taken_bytes);
+}
 
 /* Validates the arguments and builds the shard's image. On failure there is nothing to close. */
 static int lay_out_shard(struct checkpoint_staged *staged, const char *directory,
                          const struct checkpoint_id *id, const struct checkpoint_array *arrays,
                          uint32_t array_count, uint32_t rank, uint32_t size, struct error *error)
 {
-    staged->is_urgent = false;
+    *staged = (struct checkpoint_staged){.is_urgent = false};
     if (size == 0 || size > CHECKPOINT_MAX_SHARDS || rank >= size)
         return error_set(error, ONWARD_ERR_ARGUMENT,
                          "shard %" PRIu32 " of %" PRIu32 ": expected 0 <= rank < size <= %d", rank,
@@ -282,9 +374,7 @@ static int lay_out_shard(struct checkpoint_staged *staged, const char *directory
     if (code != ONWARD_OK)
         return code;
     staged->id = *id;
-    snprintf(staged->shard.file, sizeof staged->shard.file,
-             "r%03" PRIu32 "-of-%03" PRIu32 ".i%04" PRId64 ".e%04" PRId64 ".h5", rank, size,
-             id->incarnation, id->epoch);
+    checkpoint_name_shard(&staged->shard, id, rank, size);
     code = checkpoint_fill_shard(&staged->image, id, arrays, array_count, rank, size, error);
     if (code != ONWARD_OK)
         image_close(&staged->image);
@@ -299,6 +389,7 @@ int checkpoint_save_staged(struct checkpoint_staged *staged, const char *run,
     staged->image.stop = stop;
     staged->image.is_behind = stop != NULL && !staged->is_urgent;
     image_await_slot(&staged->image);
+    find_staged_nan(staged);
     int code = checkpoint_shards_path(directory, run, staged->id.step, error);
     if (code == ONWARD_OK)
         code = file_join(path, sizeof path, directory, staged->shard.file, error);
@@ -321,6 +412,7 @@ int checkpoint_write_shard(const char *run, const struct checkpoint_id *id,
     int code = lay_out_shard(&staged, NULL, id, arrays, array_count, rank, size, error);
     if (code != ONWARD_OK)
         return code;
+    staged.shard.nan_arrays = checkpoint_find_nan(arrays, array_count, rank, size);
     code = checkpoint_save_staged(&staged, run, NULL, shard, error);
     image_close(&staged.image);
     return code;
@@ -385,7 +477,8 @@ int checkpoint_stage_shard(const char *directory, const struct checkpoint_id *id
         free(staged);
         return code;
     }
-    code = image_take_in(&staged->image, error);
+    if ((code = note_numbers(staged, arrays, error)) == ONWARD_OK)
+        code = image_take_in(&staged->image, error);
     if (code == ONWARD_OK)
         *result = staged;
     else
@@ -410,8 +503,10 @@ bool checkpoint_staged_has_slots(const struct checkpoint_staged *staged)
 
 void checkpoint_free_staged(struct checkpoint_staged *staged)
 {
-    if (staged)
-        image_close(&staged->image);
+    if (!staged)
+        return;
+    image_close(&staged->image);
+    free(staged->numbers);
     free(staged);
 }
 

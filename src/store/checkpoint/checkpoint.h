@@ -77,7 +77,7 @@ struct checkpoint_id {
     int64_t incarnation, epoch, step;
 };
 
-/* The name of the metric that marks a checkpoint whose state has a NaN or an infinity. */
+/* The name of the metric that marks a checkpoint whose state has a NaN. */
 #define CHECKPOINT_NOT_FINITE "not_finite"
 
 /* The arrays with what a program with onward_keep has saved, and with its shards as rows. */
@@ -98,6 +98,7 @@ struct checkpoint_shard {
     char file[CHECKPOINT_SHARD_BYTES];
     uint64_t bytes;
     char sum[CHECKPOINT_SUM_BYTES];
+    uint64_t nan_arrays; /* as of checkpoint_find_nan. Only the shard's writer knows them. */
 };
 
 struct checkpoint_entry {
@@ -115,9 +116,16 @@ struct checkpoint_entry {
     char problem[256];
 };
 
+/* Hashes the arrays' names, types and shapes, to tell whether two states fit each other. */
+uint64_t checkpoint_signature(const struct checkpoint_array *arrays, uint32_t array_count);
+
 /* The rows of dimension 0 that worker `rank` of `size` writes: contiguous, in order of rank,
  * balanced to within one row, the larger ranges first. */
 void checkpoint_rows(uint64_t rows, uint32_t size, uint32_t rank, uint64_t *first, uint64_t *count);
+
+/* Returns the arrays that hold NaN in this worker's shard, by nan_bit (base/nan.h). */
+uint64_t checkpoint_find_nan(const struct checkpoint_array *arrays, uint32_t array_count,
+                             uint32_t rank, uint32_t size);
 
 /* Writes, syncs and renames this worker's shard, independently of other workers. */
 int checkpoint_write_shard(const char *run, const struct checkpoint_id *id,
@@ -275,6 +283,7 @@ struct checkpoint_keep {
     uint32_t newest; /* keep this many of the newest, at least 1 */
     int64_t every;   /* keep steps that are multiples of this; 0: off */
     struct checkpoint_best best;
+    int64_t nan_step;          /* Checkpoints from this step on count as marked; 0: none does. */
     const struct fence *fence; /* checked before each removal; may be NULL */
     /* Holds the cache between calls; NULL for no cache. *known starts as NULL, and the caller frees
      * it in the end. */

@@ -19,6 +19,9 @@ int checkpoint_mark_path(char *path, const char *run, int64_t step, struct error
 int checkpoint_shards_path(char *path, const char *run, int64_t step, struct error *error);
 int checkpoint_shard_path(char *path, const char *run, int64_t step, const char *file,
                           struct error *error);
+/* Fills in shard->file. */
+void checkpoint_name_shard(struct checkpoint_shard *shard, const struct checkpoint_id *id,
+                           uint32_t rank, uint32_t size);
 
 /* Returns whether a mark certainly bars no checkpoint. An unreadable mark gives false. */
 bool checkpoint_mark_is_void(const char *run, int64_t step);

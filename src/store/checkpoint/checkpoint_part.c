@@ -258,6 +258,22 @@ int checkpoint_source_measure(struct checkpoint_source *source,
     return judge_description(source, array, code, error);
 }
 
+bool checkpoint_source_find_part(struct checkpoint_source *source,
+                                 const struct checkpoint_array *array, struct checkpoint_part *part)
+{
+    char name[CHECKPOINT_NAME_BYTES + 16];
+    struct checkpoint_slab_list lists[CHECKPOINT_SLAB_LISTS];
+    checkpoint_part_name(name, array, part->index);
+    part->slab = slab_whole(array->ndims, array->dims);
+    checkpoint_slab_lists(&part->slab, lists);
+    H5_AUTO hid_t dataset = H5Dopen2(source->file, name, H5P_DEFAULT);
+    bool is_found = dataset >= 0;
+    for (int i = 0; is_found && i < CHECKPOINT_SLAB_LISTS; i++)
+        is_found = h5_get_list(dataset, lists[i].name, source->path, H5T_NATIVE_UINT64,
+                               (uint64_t)array->ndims, (void *)lists[i].values, NULL) == ONWARD_OK;
+    return is_found && slab_normalise(&part->slab, array->ndims, array->dims);
+}
+
 struct reading {
     struct summed_file *summed;
     uint64_t offset, type_bytes; /* `offset` is where the part begins in the file */

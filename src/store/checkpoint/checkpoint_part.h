@@ -42,6 +42,11 @@ int checkpoint_source_check_count(struct checkpoint_source *source, uint32_t arr
 int checkpoint_source_locate(struct checkpoint_source *source, const struct checkpoint_array *array,
                              const struct checkpoint_part *part, uint64_t *offset,
                              struct error *error);
+/* Reads where the shard's part number part->index of a sharded array lies in the whole array.
+ * Returns false if the shard has no such part. */
+bool checkpoint_source_find_part(struct checkpoint_source *source,
+                                 const struct checkpoint_array *array,
+                                 struct checkpoint_part *part);
 /* Reads the elements that `part` and `wanted` share into `data`, which stores `wanted` densely.
  * Adds their number to *elements. */
 int checkpoint_source_read(struct checkpoint_source *source, const struct checkpoint_array *array,

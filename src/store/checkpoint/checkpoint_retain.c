@@ -598,6 +598,7 @@ static int remove_old(const char *run, const struct checkpoint_id *committed,
     int code = ONWARD_OK;
     for (size_t i = 0; i < listing->count && code == ONWARD_OK; i++) {
         bool is_finite = counts(&entries[i], committed) &&
+                         (keep->nan_step == 0 || entries[i].id.step < keep->nan_step) &&
                          strcmp(entries[i].metric.name, CHECKPOINT_NOT_FINITE) != 0;
         bool is_old = !is_kept(&entries[i], keep, best, newer) && !(is_finite && finite == 0);
         finite += is_finite;

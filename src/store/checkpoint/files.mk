@@ -23,6 +23,8 @@ libstore_la_SOURCES += \
 	src/store/checkpoint/checkpoint_safetensors.c \
 	src/store/checkpoint/copy.c \
 	src/store/checkpoint/copy.h \
+	src/store/checkpoint/flush.c \
+	src/store/checkpoint/flush.h \
 	src/store/checkpoint/script_part.h \
 	src/store/checkpoint/slab.c \
 	src/store/checkpoint/slab.h \

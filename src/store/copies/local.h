@@ -99,6 +99,11 @@ int local_load(const struct local_copy *copy, void *const *data, unsigned *verdi
                struct error *error);
 /* Compares `data` with the files until one matches. Returns flags of enum local_verdict. */
 unsigned local_compare(const struct local_copy *copy, void *const *data);
+/* Calls `use` with the arrays of file number `index`, which are mapped for reading, and returns its
+ * result. Has the errors of local_load too. */
+typedef int local_use(void *context, void *const *data, struct error *error);
+int local_visit(const struct local_copy *copy, uint32_t index, local_use *use, void *context,
+                struct error *error);
 void local_forget(struct local_copy *copy); /* frees the handle; NULL is allowed */
 
 /* Removes the files of earlier incarnations, and those of this incarnation's dead members. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -280,6 +281,25 @@ int local_load(const struct local_copy *copy, void *const *data, unsigned *verdi
             return ONWARD_OK;
     }
     return readable ? load_one(readable, data, error) : failed;
+}
+
+int local_visit(const struct local_copy *copy, uint32_t index, local_use *use, void *context,
+                struct error *error)
+{
+    void *data[ONWARD_MAX_ARRAYS];
+    while (index-- > 0)
+        copy = copy->next;
+    int code = settle(copy, error);
+    if (code != ONWARD_OK)
+        return code;
+    char *base = mmap(NULL, copy->header.file_bytes, PROT_READ, MAP_SHARED, copy->fd, 0);
+    if (base == MAP_FAILED)
+        return error_set_errno(error, ONWARD_ERR_MEMORY, errno, "%s: cannot be mapped", copy->path);
+    for (uint32_t i = 0; i < copy->header.array_count; i++)
+        data[i] = base + offset_of(copy, i);
+    code = use(context, data, error);
+    munmap(base, copy->header.file_bytes);
+    return code == ONWARD_OK ? check_unchanged(copy, error) : code;
 }
 
 const char *local_copy_path(const struct local_copy *copy)

@@ -111,7 +111,7 @@ int image_array(struct image *image, const char *name, int type, int ndims, cons
         return h5_fail(error, ONWARD_ERR_IO, "dataset %s has no place in the file", name);
     int code = ONWARD_OK;
     if (bytes > 0)
-        code = add_region(image, (struct image_region){place, bytes, data, false}, error);
+        code = add_region(image, (struct image_region){place, bytes, data, false, 0}, error);
     if (code != ONWARD_OK)
         return code;
     if (offset)

@@ -35,6 +35,7 @@ struct image_region {
     uint64_t offset, bytes;
     const void *data;
     bool is_borrowed; /* image_take_in leaves the data where they are */
+    uint32_t array;   /* for the caller */
 };
 
 struct image {

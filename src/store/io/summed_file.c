@@ -396,3 +396,34 @@ int summed_file_check(struct summed_file *file, struct error *error)
     }
     return code;
 }
+
+void summed_file_identify(const struct summed_file *file, uint64_t *bytes, char *sum)
+{
+    uint64_t table_bytes = block_count(file->bytes) * sizeof(block_sum);
+    hash_text(XXH3_128bits(file->table, table_bytes), sum);
+    *bytes = file->bytes + table_bytes + SUMMED_FOOT_BYTES;
+}
+
+int summed_file_copy(struct summed_file *file, int fd, const char *path, struct error *error)
+{
+    enum { PIECE_BYTES = 16 * SUMMED_BLOCK_BYTES };
+    char foot[SUMMED_FOOT_BYTES], sum[SUMMED_SUM_BYTES];
+    uint64_t bytes;
+    summed_file_identify(file, &bytes, sum);
+    make_foot(foot, file->bytes, sum);
+    void *piece = malloc(PIECE_BYTES);
+    int code = piece ? file_reserve(fd, bytes, path, error)
+                     : error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to write it", path);
+    for (uint64_t done = 0; code == ONWARD_OK && done < file->bytes; done += PIECE_BYTES) {
+        uint64_t size = file->bytes - done < PIECE_BYTES ? file->bytes - done : PIECE_BYTES;
+        if ((code = summed_file_read(file, piece, size, done, error)) == ONWARD_OK)
+            code = file_write_at(fd, piece, size, done, path, error);
+    }
+    free(piece);
+    if (code == ONWARD_OK)
+        code = file_write_at(fd, file->table, bytes - sizeof foot - file->bytes, file->bytes, path,
+                             error);
+    return code == ONWARD_OK
+               ? file_write_at(fd, foot, sizeof foot, bytes - sizeof foot, path, error)
+               : code;
+}

@@ -54,5 +54,9 @@ int summed_file_read(struct summed_file *file, void *data, uint64_t size, uint64
                      struct error *error);
 /* Verifies every block. */
 int summed_file_check(struct summed_file *file, struct error *error);
+/* Writes the whole file to `fd`, and verifies each block on the way. */
+int summed_file_copy(struct summed_file *file, int fd, const char *path, struct error *error);
+/* Gives the file's whole length, and its checksum of SUMMED_SUM_BYTES. */
+void summed_file_identify(const struct summed_file *file, uint64_t *bytes, char *sum);
 
 #endif

@@ -4,6 +4,8 @@ libstore_la_SOURCES += \
 	src/store/rundir/health_record.h \
 	src/store/rundir/lease.c \
 	src/store/rundir/lease.h \
+	src/store/rundir/nan_record.c \
+	src/store/rundir/nan_record.h \
 	src/store/rundir/run_file.c \
 	src/store/rundir/run_file.h \
 	src/store/rundir/rundir.c \

@@ -16,9 +16,9 @@
 enum { KEPT_LIMIT_BYTES = 1 << 18, MOST_UNREAD = 1 << 16 };
 
 static const char *const event_names[] = {
-    "start",   "registered", "epoch",    "lost",    "joined",     "drained", "spawned",
-    "restore", "leave",      "relaunch", "request", "checkpoint", "warning", "complete",
-    "failed",  "stopped",    "ended",    "slow",    "shares",     "heavy",   NULL};
+    "start", "registered", "epoch",   "lost",       "joined",  "drained",  "spawned", "restore",
+    "leave", "relaunch",   "request", "checkpoint", "warning", "complete", "failed",  "stopped",
+    "ended", "slow",       "shares",  "heavy",      "outage",  NULL};
 
 static bool last_line_is_whole(int fd)
 {

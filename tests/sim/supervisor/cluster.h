@@ -68,10 +68,13 @@ struct mpirun {
     enum outcome failure, outcome;
     double deaf_until_s;  /* The controller takes no request. */
     double stuck_until_s; /* The workers complete no step. */
+    double idle_since_s;  /* The stuck workers do no work; 0: they compute. */
+    bool is_told_idle, is_killed_as_hung;
     struct controller *core;
     bool has_opened, has_lineup, is_barred, wants_change, is_finishing;
     bool has_handed_over; /* The task ended without a checkpoint, for the next mpirun. */
     bool was_hit;         /* A fault has touched one of its hosts. */
+    bool met_outage;      /* The program has failed, because its files or services were away. */
     bool owes_stop;       /* A stop had been asked for when the supervisor gave this mpirun up. */
     uint32_t spawn_count;
     int64_t step, order_step, commit_step;
@@ -94,18 +97,23 @@ struct disk {
 
 /* What really happened, for the judge. */
 struct history {
-    uint32_t faults, starts, planned_starts, failures, free_failures, idle_failures;
+    uint32_t faults, starts, planned_starts, failures, free_failures, idle_failures, outages;
     int64_t step, best_step; /* the newest complete step, and the highest ever */
     int64_t best_checkpoint;
+    int64_t hung_step;   /* at which a hang has last got its restart */
     bool may_lose_steps; /* A fault has come since the newest step. */
     bool is_narrowed;    /* The task was scaled down during a hand-over. */
     bool has_signal, is_interrupted, has_stop_failed;
-    bool was_planned, was_brief;          /* the end of the last incarnation */
-    double stop_s;                        /* when a stop was first asked for; 0: never */
+    bool was_planned, was_brief, was_outage; /* the end of the last incarnation */
+    double stop_s;                           /* when a stop was first asked for; 0: never */
     double over_s, waits_s, disk_fails_s; /* the newest kill, wait for hosts, and failing claim */
     double asked_s; /* when an operator asked for members; 0: a fault has come since */
     double woke_s;  /* the end of the newest suspension */
     uint32_t ends;
+    double outage_s; /* the first failure by an outage since the furthest step; 0: none */
+    double flush_s;  /* when the newest flush began */
+    bool has_flush_failed;
+    bool was_justified;         /* the ending, as its flush began */
     bool saves;                 /* The task runs once more, only to save its step. */
     enum task_ending saves_for; /* the ending that must follow, or ENDING_NONE */
     uint32_t faults_before_saving;
@@ -122,6 +130,9 @@ struct cluster {
     double program_start_s;
     enum flaw flaw;
     int64_t flaw_step;
+    bool has_copies;       /* A flush can read the program's copies. */
+    double flushed_s;      /* when the flush under way ends; 0: there is none */
+    double outage_until_s; /* Until then the program's files or services are away. */
     uint32_t faults_left;
     double fault_s, calm_s; /* the next fault, and when the last one is over */
     double pace_s;          /* the longest time between two faults */
@@ -198,6 +209,7 @@ void judge_action(struct cluster *c, const struct supervisor_action *action);
 void judge_first_lineup(struct cluster *c, int64_t step);
 /* Whether the task has all the members that the supervisor owes it. */
 bool judge_is_whole(const struct cluster *c);
+void judge_idleness(struct cluster *c);
 void judge_remains(struct cluster *c);
 
 /* ---- tell.c: the replay of one schedule ---- */

@@ -142,9 +142,10 @@ static void judge_plan(struct cluster *c, const struct mpirun *standby)
 static void judge_budget(struct cluster *c)
 {
     struct history *history = &c->history;
-    history->free_failures +=
-        !history->was_planned && history->was_brief && c->run.was_hit && history->starts > 1;
-    int64_t earned = history->best_step / 100 + (int64_t)((c->now_s - 1000) / 60);
+    history->free_failures += !history->was_planned && !history->was_outage && history->was_brief &&
+                              c->run.was_hit && history->starts > 1;
+    int64_t earned =
+        history->outages + history->best_step / 100 + (int64_t)((c->now_s - 1000) / 60);
     require(c,
             history->failures - history->free_failures <=
                 c->policy.max_restarts + earned + history->saves,
@@ -162,6 +163,13 @@ static void judge_start(struct cluster *c, bool from_standby)
             "relays run a program that needs MPI");
     require(c, !c->history.is_interrupted, "mpirun starts after a second Ctrl-C");
     require(c, !c->disk.is_complete, "a complete task starts again");
+    require(c, !c->history.saves || !c->has_copies || c->policy.is_resident,
+            "a program starts only to save what a flush can save");
+    require(c,
+            c->history.outage_s == 0 || !c->history.was_outage ||
+                c->now_s >= c->history.over_s + 5 ||
+                c->now_s >= c->history.outage_s + c->policy.outage_s,
+            "a start follows an outage without a pause");
     judge_plan(c, from_standby ? &c->standby : NULL);
     judge_budget(c);
 }
@@ -188,9 +196,17 @@ static void judge_kill(struct cluster *c)
     history->is_narrowed = false;
     history->over_s = c->now_s;
     history->planned_starts += history->was_planned;
-    history->failures += !history->was_planned;
+    history->was_outage =
+        run->met_outage && history->stop_s == 0 && (history->best_step > 0 || run->step > 0);
+    if (run->step > history->best_step)
+        history->outage_s = 0;
+    if (history->was_outage && history->outage_s == 0) {
+        history->outage_s = c->now_s;
+        history->outages++;
+    }
+    history->failures += !history->was_planned && !history->was_outage;
     history->was_brief = !run->has_opened || c->now_s - run->begun_s < 1;
-    history->idle_failures += !history->was_planned && !has_gained;
+    history->idle_failures += !history->was_planned && !has_gained && !history->was_outage;
     if (run->step > history->best_step)
         history->best_step = run->step;
     history->best_checkpoint = c->disk.checkpoint_step;
@@ -262,8 +278,8 @@ static bool is_justified(const struct cluster *c, enum task_ending ending)
         return is_asked && (history->starts == 0 ||
                             supervisor_fitting_members(c->supervisor) < c->policy.min_workers ||
                             count_good_slots(c, c->now_s - 6) == 0);
-    case ENDING_STOPPED_UNSAVED:
-        return is_asked && !history->was_planned;
+    case ENDING_STOPPED_ABRUPTLY:
+        return is_asked && (!history->was_planned || c->has_copies);
     case ENDING_KILLED:
         return is_killed_rightly(c);
     case ENDING_TOO_FEW:
@@ -277,11 +293,15 @@ static bool is_justified(const struct cluster *c, enum task_ending ending)
     case ENDING_HOPELESS:
         return c->flaw == FLAW_BAD_INPUT;
     case ENDING_REPEATED:
-        return c->flaw == FLAW_EXITS;
+        return c->flaw == FLAW_EXITS || (c->flaw == FLAW_CRASHES && c->has_copies);
     case ENDING_STUCK:
         return history->idle_failures >= BUDGET_STUCK_LIMIT;
     case ENDING_NO_BUDGET:
         return (int)history->failures > c->policy.max_restarts;
+    case ENDING_OUTAGE:
+        return history->was_outage &&
+               (c->now_s >= history->outage_s + c->policy.outage_s ||
+                (c->policy.job_end_s > 0 && c->now_s > c->policy.job_end_s - 60));
     case ENDING_ERROR:
         return c->disk.is_usurped;
     default:
@@ -316,7 +336,7 @@ static bool may_drop_steps(const struct cluster *c, enum task_ending ending)
         return c->run.end.exit_code == EXIT_RESUMABLE;
     case ENDING_UNRECORDED:
         return c->run.end.type != 0;
-    case ENDING_STOPPED_UNSAVED:
+    case ENDING_STOPPED_ABRUPTLY:
         return c->run.stuck_until_s > history->over_s;
     case ENDING_KILLED:
         return history->disk_fails_s > 0;
@@ -325,6 +345,21 @@ static bool may_drop_steps(const struct cluster *c, enum task_ending ending)
     default:
         return false;
     }
+}
+
+/* Every end saves the newest copy of a host that has answered since the last incarnation. */
+static bool drops_copy(const struct cluster *c)
+{
+    const struct history *history = &c->history;
+    bool job_ends = c->policy.job_end_s > 0 && c->now_s > c->policy.job_end_s + 22;
+    if (!c->has_copies || c->disk.is_complete || history->is_interrupted || job_ends ||
+        (history->has_flush_failed && history->flush_s >= history->over_s))
+        return false;
+    for (const struct machine *m = c->machines; m < c->machines + c->machine_count; m++)
+        if (is_sound(m) && m->has_keeper && m->linked_s < history->over_s - 2 && m->copy_step > 0 &&
+            m->copy_step == history->step && m->copy_step > c->disk.checkpoint_step)
+            return true;
+    return false;
 }
 
 /* The reason counts now. From here on the task is one that was asked to stop. */
@@ -353,12 +388,30 @@ static void judge_end(struct cluster *c)
             c->history.saves_for == ENDING_NONE || is_as_announced || c->history.has_signal ||
                 c->disk.is_complete || c->disk.is_usurped,
             "saving changes why the task ends");
+    require(c, !drops_copy(c), "the task ends, and its newest copy is no checkpoint");
+    require(c, !c->run.is_killed_as_hung || (ending != ENDING_STUCK && ending != ENDING_NO_BUDGET),
+            "the restart for a hang ends the task");
     c->history.ends++;
     require(c, c->run.phase == PHASE_NONE && c->standby.phase == PHASE_NONE,
             "an mpirun outlives the task");
-    if ((!is_as_announced && !is_justified(c, ending)) ||
+    if ((!is_as_announced && !c->history.was_justified && !is_justified(c, ending)) ||
         (c->disk.is_complete && ending != ENDING_COMPLETE))
         judge_fail(c, "the schedule does not justify the ending \"%s\"", tell_ending(ending));
+}
+
+static void judge_hang(struct cluster *c, bool restarts)
+{
+    require(c, c->run.idle_since_s > 0 && c->now_s > c->run.idle_since_s + 290,
+            "workers that work are taken for hung");
+    require(c, !restarts || c->run.step > c->history.hung_step,
+            "a program that waits is restarted twice at one step");
+    c->history.hung_step = restarts ? c->run.step : c->history.hung_step;
+}
+
+static void judge_flush(struct cluster *c)
+{
+    require(c, c->flushed_s == 0, "two flushes run at once");
+    c->history.was_justified = is_justified(c, c->supervisor->ending);
 }
 
 void judge_action(struct cluster *c, const struct supervisor_action *action)
@@ -394,6 +447,15 @@ void judge_action(struct cluster *c, const struct supervisor_action *action)
     case DO_TELL_SAVING:
         judge_saving(c);
         break;
+    case DO_TELL_HANG:
+        judge_hang(c, action->flag);
+        break;
+    case DO_FLUSH:
+        judge_flush(c);
+        break;
+    case DO_TELL_OUTAGE:
+        require(c, c->history.was_outage && action->count <= 120, "a pause is wrong or too long");
+        break;
     case DO_CLAIM:
         judge_claim(c);
         break;
@@ -420,6 +482,17 @@ void judge_action(struct cluster *c, const struct supervisor_action *action)
     default:
         break;
     }
+}
+
+/* Other faults may set the clock back, or teach a longer limit. */
+void judge_idleness(struct cluster *c)
+{
+    const struct mpirun *run = &c->run;
+    bool is_idle = mpirun_is_alive(run) && run->idle_since_s > 0 && c->now_s < run->stuck_until_s;
+    require(c,
+            !is_idle || run->is_told_idle || run->step <= 0 || c->history.faults > 1 ||
+                c->history.stop_s > 0 || c->now_s < run->idle_since_s + 650,
+            "a hang goes unnoticed");
 }
 
 void judge_remains(struct cluster *c)

@@ -77,6 +77,7 @@ static void kill_mpirun(struct cluster *c)
     after.were_stuck = c->now_s < run->stuck_until_s;
     after.step = run->has_lineup ? run->step : -1;
     after.checkpoint_step = c->disk.checkpoint_step;
+    after.is_flushable = c->has_copies && c->disk.epoch > 0;
     after.ran_s = c->now_s - run->begun_s;
     run->phase = PHASE_NONE; /* The rest stays for the judge. */
     launcher_pass(c, (struct supervisor_event){.type = SUPERVISOR_AFTERMATH, .aftermath = after});
@@ -98,6 +99,29 @@ static void ask(struct cluster *c, bool to_stop, bool is_handover)
     }
 }
 
+static void begin_flush(struct cluster *c)
+{
+    c->history.flush_s = c->now_s;
+    if (c->has_copies)
+        c->flushed_s = draw_time(c, 0.01, draw_chance(c, 90) ? 1 : 20);
+    else
+        launcher_tell(c, SUPERVISOR_FLUSHED);
+}
+
+/* A host counts only if it has answered throughout. */
+static void end_flush(struct cluster *c)
+{
+    c->history.has_flush_failed = disk_is_full(c) || c->disk.is_usurped;
+    for (const struct machine *m = c->machines; m < c->machines + c->machine_count; m++)
+        if (!c->history.has_flush_failed && m->has_keeper && m->health == HEALTH_GOOD &&
+            m->linked_s < c->history.flush_s && m->copy_step > c->disk.checkpoint_step &&
+            m->copy_step > 0)
+            c->disk.checkpoint_step = m->copy_step;
+    c->flushed_s = 0;
+    launcher_pass(c, (struct supervisor_event){.type = SUPERVISOR_FLUSHED,
+                                               .flag = c->disk.checkpoint_step >= c->history.step});
+}
+
 static void carry_out(struct cluster *c, const struct supervisor_action *action)
 {
     switch (action->type) {
@@ -116,6 +140,19 @@ static void carry_out(struct cluster *c, const struct supervisor_action *action)
         break;
     case DO_PROGRAMS:
         machine_run_programs(c, action->host, action->count);
+        break;
+    case DO_LOOK_FOR_WORK:
+        if (c->run.idle_since_s == 0 && !action->flag)
+            launcher_tell(c, SUPERVISOR_WORK_SEEN);
+        break;
+    case DO_TELL_HANG:
+        c->run.is_told_idle = true;
+        c->run.is_killed_as_hung = action->flag && mpirun_is_alive(&c->run);
+        if (action->flag)
+            mpirun_fail(c, &c->run, OUTCOME_CUT_OFF, 0);
+        break;
+    case DO_FLUSH:
+        begin_flush(c);
         break;
     case DO_CLAIM:
         claim(c);
@@ -188,6 +225,9 @@ void launcher_turn(struct cluster *c)
     schedule_turn(c);
     machines_turn(c);
     mpiruns_turn(c);
+    judge_idleness(c);
+    if (c->flushed_s > 0 && c->now_s >= c->flushed_s)
+        end_flush(c);
     for (uint32_t ticks = 0; !c->failure[0] && tick(c); ticks++) {
         c->busy_s = c->now_s;
         if (ticks == MOST_TICKS)

@@ -315,8 +315,25 @@ static bool meets_flaw(struct cluster *c)
     run->aftermath.is_poisoned = c->flaw == FLAW_POISON;
     run->aftermath.has_crashes = c->flaw == FLAW_CRASHES;
     run->aftermath.culprit = (struct culprit){true, 1, 3, c->flaw == FLAW_EXITS ? 0 : 11};
+    run->aftermath.failure = (struct program_failure){
+        .is_known = c->has_copies && !run->is_resident && c->flaw <= FLAW_CRASHES, .signature = 1};
     enum outcome outcome = c->flaw == FLAW_NEEDS_MPI ? OUTCOME_NEEDS_MPI : OUTCOME_GONE;
     mpirun_fail(c, run, c->flaw == FLAW_POISON ? OUTCOME_POISON : outcome, 0.1);
+    return true;
+}
+
+/* Only a program that has a step can tell an outage from a mistake. In a step it may show no error
+ * of the system, but then its next setup fails too. */
+static bool meets_outage(struct cluster *c)
+{
+    struct mpirun *run = &c->run;
+    if (c->now_s >= c->outage_until_s || c->history.step == 0 ||
+        (run->has_lineup && run->step == 0))
+        return false;
+    mpirun_fail(c, run, OUTCOME_GONE, 0.1);
+    run->aftermath.failure = (struct program_failure){
+        .is_known = true, .has_fault = draw_chance(c, 60), .is_early = !run->has_lineup};
+    run->met_outage = run->aftermath.failure.has_fault || !run->has_lineup;
     return true;
 }
 
@@ -324,7 +341,7 @@ static bool meets_flaw(struct cluster *c)
 static void take_step(struct cluster *c)
 {
     struct mpirun *run = &c->run;
-    if (meets_flaw(c))
+    if (meets_flaw(c) || meets_outage(c))
         return;
     bool is_calm = c->faults_left == 0 && c->wish == WISH_NONE && c->now_s > c->calm_s;
     bool leaps = is_calm && c->history.stop_s == 0 && judge_is_whole(c);
@@ -379,6 +396,8 @@ static void open_task(struct cluster *c)
         run->aftermath = (struct aftermath){.is_bad_input = c->flaw_step % 2 == 0};
         return;
     }
+    if (meets_outage(c))
+        return;
     run->core = controller_create(&c->task);
     if (run->core == NULL)
         abort();
@@ -445,6 +464,8 @@ static void report(struct cluster *c)
                                      .is_resumable =
                                          has_ended && run->end.exit_code == EXIT_RESUMABLE,
                                      .have_all_left = run->phase >= PHASE_EXITING,
+                                     .step = run->step,
+                                     .moved_s = c->now_s < run->stuck_until_s ? 0 : c->now_s,
                                      .members = mpirun_count_members(run, true),
                                      .workers = run->core ? controller_worker_count(run->core) : 0};
     launcher_pass(c, (struct supervisor_event){.type = SUPERVISOR_PROGRESS, .progress = progress});

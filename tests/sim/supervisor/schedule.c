@@ -70,6 +70,13 @@ static void draw_task(struct cluster *c)
     c->flaw = draw_chance(c, 8) ? (enum flaw)(1 + draw_below(c, FLAW_NEEDS_MPI)) : FLAW_NONE;
     c->failing_standbys = draw_chance(c, 3) ? UINT32_MAX / 2 : 0;
     c->flaw_step = draw_below(c, 60);
+    /* The seed chooses these tasks, because a draw would change the rare seeds of main.c. */
+    c->has_copies =
+        !c->policy.is_plain && (c->seed % 8 == 0 || c->seed % 8 == 3 || c->seed % 8 == 5);
+    if (c->has_copies) {
+        c->policy.outage_s = draw_chance(c, 50) ? 900 : 1 + draw_below(c, 100);
+        c->policy.idle_s = 600;
+    }
 }
 
 static void hit_host(struct cluster *c)
@@ -153,6 +160,7 @@ static void hit_mpirun(struct cluster *c)
         c->run.deaf_until_s = draw_end(c, 150);
     } else {
         tell(c, "! a step takes long");
+        c->run.idle_since_s = 0;
         c->run.stuck_until_s = draw_end(c, draw_chance(c, 4) ? 8000 : 30);
     }
 }
@@ -189,6 +197,13 @@ static void cause_fault(struct cluster *c)
     /* The seed chooses the growing tasks, because a draw would change the rare seeds of main.c. */
     if (c->seed % 4 == 0 && c->policy.by_batch && draw_chance(c, 20)) {
         end_jobs(c);
+    } else if (c->has_copies && !c->policy.is_resident && draw_chance(c, 15)) {
+        c->outage_until_s = draw_end(c, draw_chance(c, 80) ? 200 : 1500);
+        tell(c, "! an outage until %.2f", c->outage_until_s);
+    } else if (c->has_copies && c->now_s > c->run.stuck_until_s && draw_chance(c, 3)) {
+        tell(c, "! the workers hang");
+        c->run.idle_since_s = c->now_s;
+        c->run.stuck_until_s = draw_end(c, 2000);
     } else if (kind < 60) {
         hit_host(c);
     } else if (kind < 100) {
@@ -277,11 +292,12 @@ static void undrain(struct cluster *c, uint32_t host, bool is_waiting)
     hurry(c);
 }
 
-/* Without a controller, the launcher takes requests while it waits for hosts. It also takes a stop
+/* Without a controller, the launcher takes requests while it waits. It also takes a stop
  * before the first lineup. */
 static void serve_wish(struct cluster *c)
 {
-    bool is_waiting = c->supervisor->state == TASK_WAITING_FOR_HOSTS;
+    bool is_waiting =
+        c->supervisor->state == TASK_WAITING_FOR_HOSTS || c->supervisor->state == TASK_PAUSING;
     bool is_early = c->wish == WISH_STOP && supervisor_is_running(c->supervisor) &&
                     supervisor_has_nothing_to_save(c->supervisor);
     if (!is_waiting && !is_early && !mpirun_takes_requests(c))

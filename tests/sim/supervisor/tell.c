@@ -42,7 +42,8 @@ void tell_event(const struct cluster *c, const struct supervisor_event *event)
         NAME(SUPERVISOR_, STANDBY_FAILED), NAME(SUPERVISOR_, AFTERMATH), NAME(SUPERVISOR_, CLAIMED),
         NAME(SUPERVISOR_, DISK_FULL), NAME(SUPERVISOR_, STOP), NAME(SUPERVISOR_, STOP_TAKEN),
         NAME(SUPERVISOR_, STOP_FAILED), NAME(SUPERVISOR_, INTERRUPT),
-        NAME(SUPERVISOR_, YIELD_TAKEN), NAME(SUPERVISOR_, YIELD_DROPPED), NAME(SUPERVISOR_, ERROR)};
+        NAME(SUPERVISOR_, YIELD_TAKEN), NAME(SUPERVISOR_, YIELD_DROPPED),
+        NAME(SUPERVISOR_, FLUSHED), NAME(SUPERVISOR_, ERROR)};
     static const char *const outcomes[OUTCOME_NONE] = {
         NAME(OUTCOME_, COMPLETE), NAME(OUTCOME_, ENDED), NAME(OUTCOME_, POISON),
         NAME(OUTCOME_, NEEDS_MPI), NAME(OUTCOME_, GONE), NAME(OUTCOME_, CUT_OFF),
@@ -69,7 +70,8 @@ void tell_action(const struct cluster *c, const struct supervisor_action *action
         NAME(DO_, CLAIM), NAME(DO_, START), NAME(DO_, START_STANDBY), NAME(DO_, KILL_STANDBY),
         NAME(DO_, ASK_STOP), NAME(DO_, ASK_YIELD), NAME(DO_, WITHDRAW_YIELD),
         NAME(DO_, TELL_YIELDED), NAME(DO_, TAKE_STOCK), NAME(DO_, KILL_MPIRUN),
-        NAME(DO_, TELL_SAVING), NAME(DO_, END)};
+        NAME(DO_, TELL_SAVING), NAME(DO_, TELL_OUTAGE), NAME(DO_, FLUSH),
+        NAME(DO_, LOOK_FOR_WORK), NAME(DO_, TELL_HANG), NAME(DO_, END)};
     /* clang-format on */
     const char *name = names[action->type] ? names[action->type] : "?";
     char shares[MOST_HOSTS + 1] = "";
@@ -87,11 +89,23 @@ void tell_action(const struct cluster *c, const struct supervisor_action *action
 
 const char *tell_ending(enum task_ending ending)
 {
-    static const char *const names[ENDING_ERROR + 1] = {
-        "none",          "complete",        "as reported",     "unrecorded",
-        "stopped early", "stopped waiting", "stopped unsaved", "killed",
-        "too few",       "refused",         "no room",         "poison",
-        "hopeless",      "repeated",        "stuck",           "no budget",
-        "error"};
+    static const char *const names[ENDING_ERROR + 1] = {"none",
+                                                        "complete",
+                                                        "as reported",
+                                                        "unrecorded",
+                                                        "stopped early",
+                                                        "stopped waiting",
+                                                        "stopped abruptly",
+                                                        "killed",
+                                                        "too few",
+                                                        "refused",
+                                                        "no room",
+                                                        "poison",
+                                                        "hopeless",
+                                                        "repeated",
+                                                        "stuck",
+                                                        "no budget",
+                                                        "outage",
+                                                        "error"};
     return names[ending];
 }

@@ -99,12 +99,25 @@ START_TEST(another_process_has_its_own_groups)
 }
 END_TEST
 
+START_TEST(only_the_jobs_own_shortages_count)
+{
+    put("/proc/self/cgroup", "0::/job_7/step_0\n");
+    put("/sys/fs/cgroup/memory.events", "oom_kill 100\n");
+    put("/sys/fs/cgroup/job_7/memory.max", "5000\n");
+    put("/sys/fs/cgroup/job_7/memory.current", "3000\n");
+    ck_assert_uint_eq(memory_look(root, 0).shortages, 0);
+    put("/sys/fs/cgroup/job_7/memory.events", "max 9\noom 2\noom_kill 1\n");
+    ck_assert_uint_eq(memory_look(root, 0).shortages, 1);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("memory");
     TCase *tests = tcase_create("memory");
     tcase_add_checked_fixture(tests, make_host, remove_host);
     tcase_add_test(tests, without_groups_the_host_decides);
+    tcase_add_test(tests, only_the_jobs_own_shortages_count);
     tcase_add_test(tests, a_host_that_says_nothing_has_no_bound);
     tcase_add_test(tests, the_limit_of_a_job_holds);
     tcase_add_test(tests, the_limit_of_the_older_groups_holds);

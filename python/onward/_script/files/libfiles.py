@@ -67,3 +67,8 @@ def warnings() -> List[str]:
     found = [*map(os.fsdecode, texts), *_warned]
     _warned.clear()
     return found
+
+
+def take_error() -> int:
+    """Returns the errno of a call that has just failed as in an outage, or 0."""
+    return int(library.onward_files_take_error())

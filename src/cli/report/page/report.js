@@ -30,7 +30,7 @@ function state_sentence(task) {
     case "stopped": return `${subject} was stopped${after}. It can be resumed.`;
     case "failed": return `${subject} failed${after}.`;
     case "interrupted": return `${subject} was cut off${after}. It can be resumed.`;
-    case "waiting": return `${subject} waits for hosts${after}.`;
+    case "waiting": return `${subject} waits for hosts, or for the end of an outage${after}.`;
     default: return `${subject} is running: ${done ? `${done} done in ` : ""}${time}.${left}`;
     }
 }

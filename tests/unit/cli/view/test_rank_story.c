@@ -82,7 +82,7 @@ static const struct {
     {{{20, LATE}, {30, STEP(1, 121)}, {200, IDLE}}, ""},
     {{{20, LATE}, {71, IDLE}, {200, IDLE}},
      "71 ! warning: no step has ended for 1 min 1 s, since step 120. If the ranks hang, `onward "
-     "stacks' shows where, and --hang restarts such ranks\n"},
+     "stacks' shows where. onward restarts ranks that stay idle (--hang)\n"},
     {{{11, "{'event':'warning','text':'worker 1 was killed','end':{}}"},
       {11, "{'event':'lost','rank':1}"},
       {12, "{'event':'request','request':'restart','by':'onward, because n1 leaves'}"},

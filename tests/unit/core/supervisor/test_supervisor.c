@@ -36,6 +36,8 @@ static void carry_out(const struct supervisor_action *action)
         tell(SUPERVISOR_HOST_ANSWERED, action->host, false);
     else if (action->type == DO_CLAIM)
         tell(claim_answer, 0, false);
+    else if (action->type == DO_FLUSH)
+        tell(SUPERVISOR_FLUSHED, 0, false);
     else if (action->type == DO_WITHDRAW_YIELD)
         tell(SUPERVISOR_YIELD_DROPPED, 0, false);
     else if (action->type == DO_KILL_MPIRUN)
@@ -311,7 +313,7 @@ START_TEST(a_stopping_task_restarts_once)
     ck_assert_int_eq(s.starts, 2);
     end_with(OUTCOME_GONE);
     assert_after(DO_END, 0);
-    ck_assert_int_eq(s.ending, ENDING_STOPPED_UNSAVED);
+    ck_assert_int_eq(s.ending, ENDING_STOPPED_ABRUPTLY);
 }
 END_TEST
 

@@ -1,0 +1,66 @@
+/* control_signal.c - see control_signal.h. */
+#include "runtime/controller/control_signal.h"
+
+#include "base/process/detached.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/deferred_signals.h"
+#include "store/checkpoint/flush.h"
+
+enum { FLUSH_LIMIT_S = 600 };
+static const double kill_s = 0.3; /* by then mpirun has killed the workers */
+
+static bool flush(const struct onward *ow)
+{
+    const struct saved_place place = handle_place(ow);
+    const struct fence fence = rundir_fence(ow->control->rundir);
+    return flush_host(ow->run.path, &place, ow->run.incarnation, &fence, NULL) == ONWARD_OK;
+}
+
+static void flush_later(void *ow)
+{
+    sleep_s(kill_s);
+    (void)flush(ow);
+}
+
+/* Workers with short steps overwrite their copy while it is read, until they are dead. */
+static void flush_now_or_later(void *ow)
+{
+    if (!flush(ow))
+        (void)detached_call(flush_later, ow, FLUSH_LIMIT_S, false);
+}
+
+/* The fork shares the task's lock, so the next run cannot begin before it has ended. After any
+ * error, the members may still save as they stop. */
+static void watch(void *context)
+{
+    struct onward *ow = context;
+    deferred_signals_await_stop();
+    if (!ow->control->signal.is_closing)
+        (void)detached_call(flush_now_or_later, ow, FLUSH_LIMIT_S, true);
+}
+
+bool control_take_signal(struct onward *ow)
+{
+    struct control_signal *signal = &ow->control->signal;
+    if (!signal->is_watching) {
+        signal->is_watching =
+            deferred_signals_catches_stop() &&
+            background_begin(&signal->task, BACKGROUND_NORMAL, watch, ow, NULL) == ONWARD_OK;
+        return false;
+    }
+    if (!background_is_done(&signal->task))
+        return false;
+    background_end(&signal->task);
+    signal->is_watching = false;
+    return true;
+}
+
+void control_release_signal(struct onward *ow)
+{
+    struct control_signal *signal = &ow->control->signal;
+    if (!signal->is_watching)
+        return;
+    signal->is_closing = true;
+    deferred_signals_end_wait();
+    background_end(&signal->task);
+}
