@@ -144,7 +144,7 @@ def test_journal_of_an_earlier_release_is_compared(task):
 
 def test_error_below_a_hook_is_not_placed_in_onward(task):
     _, text = task("shapes_check.backward_raises").start().failure
-    assert text.startswith("the script raises RuntimeError in ") and "/torch/autograd/" in text
+    assert text.startswith("the script raises RuntimeError in ") and "/shapes_check.py:" in text
 
 
 def test_error_in_a_restore_is_told_as_such(task, monkeypatch):

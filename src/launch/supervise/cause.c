@@ -77,10 +77,10 @@ void cause_take_rank_end(struct cause *cause, const json_t *call)
 static struct program_failure diagnose(const struct cause *cause, int *errno_value)
 {
     *errno_value = 0;
-    return cause->lost_host[0] || cause->had_lost_daemon || cause->ends.kills ||
-                   cause->script.wish == WISH_END || step_recipe_is_used(cause->job_step)
-               ? (struct program_failure){.is_known = false}
-               : diagnosis_make(&cause->diagnosis, cause->monitor, errno_value);
+    if (cause->lost_host[0] || cause->had_lost_daemon || cause->ends.kills ||
+        cause->script.wish == WISH_END || step_recipe_is_used(cause->job_step))
+        return (struct program_failure){.is_known = false};
+    return diagnosis_make(&cause->diagnosis, cause->monitor, errno_value);
 }
 
 bool cause_sees_outage(const struct cause *cause)

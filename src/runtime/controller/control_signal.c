@@ -1,13 +1,21 @@
 /* control_signal.c - see control_signal.h. */
 #include "runtime/controller/control_signal.h"
 
+#include <signal.h>
+#include <unistd.h>
+
 #include "base/process/detached.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/deferred_signals.h"
 #include "store/checkpoint/flush.h"
 
 enum { FLUSH_LIMIT_S = 600 };
-static const double kill_s = 0.3; /* by then mpirun has killed the workers */
+static const double look_s = 0.02, kill_limit_s = 2;
+
+struct late_flush {
+    const struct onward *ow;
+    pid_t controller;
+};
 
 static bool flush(const struct onward *ow)
 {
@@ -16,17 +24,24 @@ static bool flush(const struct onward *ow)
     return flush_host(ow->run.path, &place, ow->run.incarnation, &fence, NULL) == ONWARD_OK;
 }
 
-static void flush_later(void *ow)
+/* A controller that lives on writes its own checkpoint, perhaps of the same step. */
+static void flush_later(void *context)
 {
-    sleep_s(kill_s);
-    (void)flush(ow);
+    const struct late_flush *late = context;
+    for (double end_s = clock_now_s() + kill_limit_s; kill(late->controller, 0) == 0;
+         sleep_s(look_s))
+        if (clock_now_s() > end_s)
+            return;
+    sleep_s(look_s); /* mpirun kills the workers along with it. */
+    (void)flush(late->ow);
 }
 
 /* Workers with short steps overwrite their copy while it is read, until they are dead. */
 static void flush_now_or_later(void *ow)
 {
+    struct late_flush late = {ow, getppid()};
     if (!flush(ow))
-        (void)detached_call(flush_later, ow, FLUSH_LIMIT_S, false);
+        (void)detached_call(flush_later, &late, FLUSH_LIMIT_S, false);
 }
 
 /* The fork shares the task's lock, so the next run cannot begin before it has ended. After any

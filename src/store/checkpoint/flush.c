@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_part.h"
@@ -215,7 +216,7 @@ static int flush_shard(const char *run, const struct saved_place *place, const s
                        struct error *error)
 {
     char source[PATH_MAX], folder[PATH_MAX], path[PATH_MAX], temporary[PATH_MAX + 64];
-    struct checkpoint_shard shard;
+    struct checkpoint_shard shard = {.bytes = 0};
     struct summed_file summed;
     int fd = -1, code = copy_path(place, id, source, error);
     if (code == ONWARD_OK)
@@ -310,7 +311,7 @@ static int take_shard(const struct checkpoint_commit *commit, const struct copy_
                       struct checkpoint_shard *shard, struct slab_list *list, struct error *error)
 {
     char path[PATH_MAX];
-    struct checkpoint_source source;
+    struct checkpoint_source source = {.path = ""};
     int code = shard_path(path, commit->run, id, shard, error);
     if (code != ONWARD_OK ||
         (code = checkpoint_source_open(&source, path, NULL, error)) != ONWARD_OK)
@@ -372,6 +373,21 @@ static void choose_slots(void *context, const struct copy_id *id, int64_t digest
     choice->id = *id;
 }
 
+struct first_master {
+    const struct fence *fence;
+    char path[PATH_MAX];
+};
+
+/* Members may have committed the same step meanwhile. They then remove all other shards of it. */
+static int check_first(const void *context, struct error *error)
+{
+    const struct first_master *master = context;
+    int code = fence_check(master->fence, error);
+    return code == ONWARD_OK && access(master->path, F_OK) == 0
+               ? error_set(error, ONWARD_ERR_NOT_FOUND, "%.400s: exists already", master->path)
+               : code;
+}
+
 int flush_host(const char *run, const struct saved_place *place, int64_t incarnation,
                const struct fence *fence, struct error *error)
 {
@@ -387,7 +403,11 @@ int flush_host(const char *run, const struct saved_place *place, int64_t incarna
     free(entries);
     if (code == ONWARD_OK && !is_new)
         code = error_set(error, ONWARD_ERR_NOT_FOUND, "this host has no copy of an unsaved step");
+    struct first_master master = {.fence = fence};
+    const struct fence if_first = {check_first, &master};
+    if (code == ONWARD_OK)
+        code = checkpoint_master_path(master.path, run, choice.id.step, error);
     if (code == ONWARD_OK)
         code = flush_write(run, place, &choice.id, choice.digest, error);
-    return code == ONWARD_OK ? flush_commit(run, place->task, &choice.id, fence, error) : code;
+    return code == ONWARD_OK ? flush_commit(run, place->task, &choice.id, &if_first, error) : code;
 }

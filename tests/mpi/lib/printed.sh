@@ -16,8 +16,8 @@ run() { # TASK STATUS ARGUMENT...
     shift 2
     call "$task" "$expected" run --task "$task" --local-dir "$ONWARD_LOCAL_DIR" "$@"
 }
-under_mpirun() {
-    timeout -k 10 "$limit_s" mpirun --allow-run-as-root --bind-to none --mca btl self,vader --mca mpi_yield_when_idle 1 "$@" </dev/null
+under_mpirun() { # Two mpiruns that begin together may fail at their common folder in /tmp.
+    PRTE_MCA_prte_local_tmpdir_base=$work timeout -k 10 "$limit_s" mpirun --allow-run-as-root --bind-to none --mca btl self,vader --mca mpi_yield_when_idle 1 "$@" </dev/null
 }
 
 # These judge the last call. Final work may be done twice.

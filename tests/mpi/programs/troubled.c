@@ -102,7 +102,9 @@ static void take_long(long step)
         wait_at_terminal();
     for (bool takes = step == step_of("memory"); takes;) {
         char *volatile page = malloc(4096);
-        *page = 1;
+        takes = page != NULL;
+        if (takes)
+            *page = 1;
     }
 }
 
