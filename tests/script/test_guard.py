@@ -21,7 +21,7 @@ SHAPE, SHARES, TOOL = "shapes_hooks.all_hooks", 96, 4
 # Nothing can stand in for these functions. They choose a branch, pass the script's own operation on, or
 # carry the messages of the member and of loading processes.
 UNGUARDED = re.compile(r"""guard.py:|:(is_on|_never|follows_loops|_plain_fetch|_notice_change|_mix)$
-    |:(Start.end|Member.(end|end_step|_receive|_await_answer|await_backlog))$
+    |:(Start.end|Member.(end|end_step|send|_receive|_await_answer|await_backlog))$
     |:(Team.receive|Team._take|Place.top|Yields._hand|Clock.read_for)$
     |:(_Connection.cursor|_Cursor.execute(many)?|_Cursor._count)$
     |Loaders.*<locals>.(fetch|open_loader)$""", re.VERBOSE)
