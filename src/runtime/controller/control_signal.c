@@ -1,9 +1,9 @@
 /* control_signal.c - see control_signal.h. */
 #include "runtime/controller/control_signal.h"
 
-#include <signal.h>
 #include <unistd.h>
 
+#include "base/process.h"
 #include "base/process/detached.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/deferred_signals.h"
@@ -24,12 +24,18 @@ static bool flush(const struct onward *ow)
     return flush_host(ow->run.path, &place, ow->run.incarnation, &fence, NULL) == ONWARD_OK;
 }
 
+/* mpirun may exit before it has reaped its ranks. */
+static bool is_alive(pid_t pid)
+{
+    struct process process;
+    return process_read(pid, &process) && process.state != 'Z';
+}
+
 /* A controller that lives on writes its own checkpoint, perhaps of the same step. */
 static void flush_later(void *context)
 {
     const struct late_flush *late = context;
-    for (double end_s = clock_now_s() + kill_limit_s; kill(late->controller, 0) == 0;
-         sleep_s(look_s))
+    for (double end_s = clock_now_s() + kill_limit_s; is_alive(late->controller); sleep_s(look_s))
         if (clock_now_s() > end_s)
             return;
     sleep_s(look_s); /* mpirun kills the workers along with it. */
