@@ -86,6 +86,7 @@ static void note_relaunch(struct rank_story *story, const json_t *event, double 
     const char *told = event_text(event, "told");
     rank_words(event_text(event, "cause"), cause, sizeof cause);
     note_step(story, event_number(event, "step"), now_s);
+    story->lone_remark[0] = '\0';
     if (is_true(event, "own")) {
         tell(story, false, "%s%s", begins_with(cause, "onward ") ? "" : "onward: ", cause);
         return;
@@ -135,7 +136,7 @@ static void note_start(struct rank_story *story, const json_t *event, double now
     story->has_told_start = true;
 }
 
-/* Each start during an outage makes the same remark. */
+/* Each start during an outage makes the same remark, and has no line of its own. */
 static void tell_lone_remark(struct rank_story *story, const char *prefix, const char *text)
 {
     if (strcmp(story->lone_remark, text) != 0)

@@ -26,7 +26,7 @@ struct rank_story {
     } phase;
     char failure[FAILURE_BYTES];
     char remarks[FAILURE_BYTES]; /* for the end of its line, each behind "; " */
-    char lone_remark[128];       /* the newest that had its own line, until a step ends */
+    char lone_remark[128];       /* the newest that had its own line, until a step or restart */
     double failed_s;
     struct rank_story_start { /* the newest start of the ranks */
         bool is_known;        /* false from a failure to the next start */
