@@ -217,7 +217,8 @@ void cause_name_duration(double seconds, char *text, size_t text_bytes)
 static bool is_flushable(const struct cause *cause)
 {
     const struct job_step *step = cause->job_step;
-    return (!step->settings || step->record.layout.rank_count > 0) &&
+    return !cause->task->settings->plain &&
+           (!step->settings || step->record.layout.rank_count > 0) &&
            flush_is_described(rundir_path(cause->task->settings->rundir));
 }
 
