@@ -5,9 +5,9 @@
 # shellcheck source=tests/slurm/troubles.sh
 . "$srcdir/tests/slurm/troubles.sh"
 repeated_steps=3 # They fit between the SIGTERM and the kill.
-command='mpirun --with-ft ulfm -n 3 --map-by node:OVERSUBSCRIBE --mca mpi_yield_when_idle 1 troubled'
+command='exec mpirun --with-ft ulfm -n 3 --map-by node:OVERSUBSCRIBE --mca mpi_yield_when_idle 1 troubled'
 
-begin preempted hold 30 "exec $command"
+begin preempted hold 30 "$command"
 preempt
 
 begin cancelled hold 30 "$command"
