@@ -7,8 +7,10 @@ to an operator. So this module calls a tiny RNN, and stops that call at the oper
 from typing import Any, Optional
 
 import torch
-from torch.utils._python_dispatch import TorchDispatchMode
 
+from . import torch_private
+
+_DispatchMode: Any = torch_private.dispatch_mode_class()
 _BUFFER = 15  # among the arguments of the operator
 
 
@@ -16,7 +18,7 @@ class _Stopped(Exception):
     pass
 
 
-class _StopAtOperator(TorchDispatchMode):
+class _StopAtOperator(_DispatchMode):
     buffer: Any = None
 
     def __init__(self, may_seed: bool) -> None:
@@ -24,7 +26,7 @@ class _StopAtOperator(TorchDispatchMode):
         self._may_seed = may_seed
 
     def __torch_dispatch__(self, operator: Any, _types: Any, arguments: Any = (), options: Any = None) -> Any:
-        if operator.overloadpacket is torch.ops.aten._cudnn_rnn:
+        if torch_private.is_cudnn_rnn(operator):
             self.buffer = arguments[_BUFFER]
             raise _Stopped
         if operator.overloadpacket is torch.ops.aten.random_ and not self._may_seed:

@@ -402,3 +402,12 @@ def make_reducer(wrapper: Any, description: Any, _is_made: bool) -> None:
         dist._register_comm_hook(wrapper.reducer, state, hook)
     if hook_name.startswith(_BUILTIN):
         wrapper._register_builtin_comm_hook(getattr(dist.BuiltinCommHookType, hook_name[len(_BUILTIN):]))
+
+
+def dispatch_mode_class() -> Any:
+    from torch.utils._python_dispatch import TorchDispatchMode
+    return TorchDispatchMode
+
+
+def is_cudnn_rnn(operator: Any) -> bool:
+    return operator.overloadpacket is torch.ops.aten._cudnn_rnn
