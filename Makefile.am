@@ -47,6 +47,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/ranks.md \
 	doc/developers/recipes.md \
 	doc/developers/scale.md \
+	doc/developers/returns.svg \
 	doc/developers/scripts.md \
 	doc/developers/variables.md \
 	doc/developers/slow.md \
@@ -56,45 +57,49 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/supervisor-states.svg \
 	doc/developers/supervisor.md doc/developers/takeover.md doc/developers/jobs.md doc/developers/outputs.md \
 	doc/developers/world.md \
-	doc/users/admin.md \
-	doc/users/adopt.md \
-	doc/users/bench.md \
-	doc/users/compatibility.md \
 	doc/users/contents.md \
-	doc/users/data.md \
-	doc/users/edits.md \
-	doc/users/farm.md \
-	doc/users/files.md \
-	doc/users/glossary.md \
-	doc/users/goodput.svg \
-	doc/users/gpus.md \
-	doc/users/install.md \
-	doc/users/ladder.svg \
-	doc/users/large.md \
-	doc/users/messages.md \
-	doc/users/monitor.md \
-	doc/users/mpirun.md \
-	doc/users/older.md \
-	doc/users/python.md \
-	doc/users/questions.md \
-	doc/users/recovery.md \
-	doc/users/report.png \
-	doc/users/scr-fenix.md \
-	doc/users/security.md \
-	doc/users/sharded.md \
-	doc/users/slurm.md \
-	doc/users/recipes.md \
-	doc/users/srun.md doc/users/job-files.md \
-	doc/users/start.md \
-	doc/users/support.md \
-	doc/users/torchrun.md \
-	doc/users/trainers.md \
-	doc/users/troubleshooting.md \
-	doc/users/tutorial-elastic.md \
-	doc/users/tutorial-mpi.md \
-	doc/users/tutorial-mpirun.md \
-	doc/users/tutorial-torchrun.md \
-	doc/users/world.md
+	doc/users/guides/mpi-re-ranking.md \
+	doc/users/guides/mpi-re-ranking.svg \
+	doc/users/guides/pytorch-on-slurm.md \
+	doc/users/guides/pytorch-on-slurm.svg \
+	doc/users/guides/unchanged-simulation.md \
+	doc/users/guides/unchanged-simulation.svg \
+	doc/users/reference/admin.md \
+	doc/users/reference/adopt.md \
+	doc/users/reference/bench.md \
+	doc/users/reference/compatibility.md \
+	doc/users/reference/data.md \
+	doc/users/reference/edits.md \
+	doc/users/reference/farm.md \
+	doc/users/reference/files.md \
+	doc/users/reference/glossary.md \
+	doc/users/reference/goodput.svg \
+	doc/users/reference/gpus.md \
+	doc/users/reference/guesses.md \
+	doc/users/reference/install.md \
+	doc/users/reference/job-files.md \
+	doc/users/reference/ladder.svg \
+	doc/users/reference/large.md \
+	doc/users/reference/messages.md \
+	doc/users/reference/monitor.md \
+	doc/users/reference/mpirun.md \
+	doc/users/reference/older.md \
+	doc/users/reference/python.md \
+	doc/users/reference/questions.md \
+	doc/users/reference/recipes.md \
+	doc/users/reference/recovery.md \
+	doc/users/reference/report.png \
+	doc/users/reference/scr-fenix.md \
+	doc/users/reference/security.md \
+	doc/users/reference/sharded.md \
+	doc/users/reference/slurm.md \
+	doc/users/reference/srun.md \
+	doc/users/reference/start.md \
+	doc/users/reference/support.md \
+	doc/users/reference/torchrun.md \
+	doc/users/reference/trainers.md \
+	doc/users/reference/troubleshooting.md \
+	doc/users/reference/world.md
 
 dist_pkgdata_DATA = share/grafana-dashboard.json
 recipesdir = $(pkgdatadir)/recipes
@@ -105,9 +110,9 @@ dist_slurm_SCRIPTS = slurm/farm-array.sbatch slurm/farm.sbatch slurm/gang.sbatch
 	slurm/plain.sbatch slurm/spares.sbatch slurm/train.sbatch
 
 include src/base/files.mk
-include src/files/files.mk
-include src/entry/files.mk
-include src/guard/files.mk
+include src/preload/files/files.mk
+include src/preload/entry/files.mk
+include src/preload/guard/files.mk
 include src/core/files.mk
 include src/store/files.mk
 include src/mpi/files.mk
@@ -120,7 +125,7 @@ libonward_la_LIBADD = libintercept.la $(onward_parts)
 shared_ldflags = $(AM_LDFLAGS) -shared -no-undefined -version-info 0:0:0
 # libtool passes no run path on from a part. Without it, Python would load the system's libmpi instead of the one of the build.
 libonward_la_LDFLAGS = $(shared_ldflags) $(MPI_LIBS) -export-symbols-regex '^(onward|P?MPI)_'
-include src/world/files.mk
+include src/fixed_ranks/world/files.mk
 include src/scalapack/files.mk
 
 # libonward.a: one object in which everything else is local, so that nothing of ours can
@@ -166,8 +171,8 @@ endif
 include src/apps/farm/files.mk
 
 include src/apps/gang/files.mk
-include src/fixed_ranks/files.mk
-include src/block/files.mk
+include src/fixed_ranks/member/files.mk
+include src/fixed_ranks/block/files.mk
 
 include python/files.mk
 include examples/files.mk
@@ -186,7 +191,7 @@ train_test_ldadd = libtrain.la libstore.la libcore.la libbase.la $(CHECK_LIBS) -
 unit_tests =
 script_tests = scripts/check-layers scripts/check-exports scripts/check-man scripts/check-docs
 include tests/unit/base.mk
-include tests/unit/files.mk
+include tests/unit/preload.mk
 include tests/unit/core.mk
 include tests/unit/store.mk
 include tests/unit/runtime.mk

@@ -49,7 +49,7 @@ ONWARD_LANGUAGES
 
 ONWARD_PKGCONFIG
 ONWARD_PACKAGES
-AC_CONFIG_FILES([Makefile onward.pc src/world/onward-world.pc src/scalapack/onward-scalapack.pc])
+AC_CONFIG_FILES([Makefile onward.pc src/fixed_ranks/world/onward-world.pc src/scalapack/onward-scalapack.pc])
 AC_OUTPUT
 
 AC_MSG_NOTICE([

@@ -72,17 +72,17 @@ bench-data: all
 	@$(SHELL) $(srcdir)/bench/data . $(DATA_GB)
 EXTRA_DIST += bench/data
 
-# What failures cost a PyTorch training, beside torchrun and torchft; see doc/users/bench.md. It needs root.
+# What failures cost a PyTorch training, beside torchrun and torchft; see doc/users/reference/bench.md. It needs root.
 bench-goodput: all
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput
 EXTRA_DIST += bench/goodput bench/goodput-lab bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py
 
-# FSDP2 under onward beside plain FSDP2; see doc/users/bench.md. It needs root.
+# FSDP2 under onward beside plain FSDP2; see doc/users/reference/bench.md. It needs root.
 bench-sharded: all
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/sharded
 EXTRA_DIST += bench/sharded bench/sharded_train.py
 
-# What a slow worker costs; see doc/users/bench.md.
+# What a slow worker costs; see doc/users/reference/bench.md.
 bench-slow: all paced
 	@$(SHELL) $(srcdir)/bench/slow .
 EXTRA_DIST += bench/slow
@@ -92,13 +92,13 @@ bench-relay: all
 	@$(SHELL) $(srcdir)/bench/relay .
 EXTRA_DIST += bench/run-directory bench/relay bench/python_frozen.py bench/relay_train.py
 
-# Lightning and Hugging Face beside their own DDP; see doc/users/bench.md.
+# Lightning and Hugging Face beside their own DDP; see doc/users/reference/bench.md.
 EXTRA_DIST += bench/trainers.py bench/trainers_train.py
 
-# An unchanged script under onward torchrun; see doc/users/bench.md.
+# An unchanged script under onward torchrun; see doc/users/reference/bench.md.
 EXTRA_DIST += bench/scripts.py bench/scripts_start.py bench/scripts_train.py bench/large.py bench/large_train.py
 
-# What onward adds to a job step; see doc/users/bench.md. It needs root.
+# What onward adds to a job step; see doc/users/reference/bench.md. It needs root.
 bench-job-steps: all
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/job-steps
 EXTRA_DIST += bench/job-steps

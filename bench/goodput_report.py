@@ -1,4 +1,6 @@
-"""Prints the table of bench/goodput, and draws RESULTS/goodput.svg. RESULTS/ROUND/SYSTEM has a run's logs.
+"""Prints the table of bench/goodput, and draws goodput.svg and returns.svg in RESULTS.
+
+RESULTS/ROUND/SYSTEM has a run's logs.
 
     goodput_report.py RESULTS
 """
@@ -25,12 +27,22 @@ class Step(NamedTuple):
     batches: int  # all that the model has trained on
 
 
+class Return(NamedTuple):
+    """How a struck host comes back, in seconds since the fault."""
+    kind: str
+    back_s: float  # The host or link is repaired; 0 for a fault of a process.
+    start_s: float  # Its last new program starts, or back_s if none does.
+    step_s: float  # All hosts take a step together again.
+
+
 class Run:
     def __init__(self, directory: Path) -> None:
         facts = json.loads((directory / "run.json").read_text())
         self.system, self.step_s = facts["system"], facts["step_s"]
         self.begin, self.end, self.faults = facts["begin"], facts["end"], facts["faults"]
         self.wrong: Set[int] = set()  # the steps of the final model that had a wrong gradient
+        self.starts = sorted(float(line.split()[1]) for path in directory.glob("*.steps")
+                             for line in path.read_text().splitlines() if line.startswith("start"))
         steps = self.read_steps(directory)
         self.steps = steps[max(i for i, step in enumerate(steps) if step.time <= self.begin):]
         self.usual_s = statistics.median(b.time - a.time for a, b in zip(self.steps, self.steps[1:])
@@ -71,6 +83,18 @@ class Run:
                 pauses.append(max(0, max(waits) - self.usual_s) if waits and was_up else math.nan)
         return pauses
 
+    def returns(self) -> List[Return]:
+        found = []
+        for fault, end in zip(self.faults, [*(each["time"] for each in self.faults[1:]), self.end]):
+            begin = fault["time"]
+            starts = [each for each in self.starts if fault["back"] <= each < end]
+            start = max(starts, default=fault["back"])
+            step = next((each.time for each in self.steps if each.time > start and each.workers == HOSTS),
+                        self.end)
+            if fault["kind"] != "wrong":
+                found.append(Return(fault["kind"], fault["back"] - begin, start - begin, step - begin))
+        return found
+
     def batches(self) -> int:
         return self.steps[-1].batches - self.steps[0].batches
 
@@ -93,6 +117,7 @@ class Run:
 TOTALS: Dict[str, Callable[[Run], float]] = {
     "goodput before the wrong bits, %": lambda run: run.goodput_percent(run.begin_of_wrong_bits()),
     "goodput with them, %": lambda run: run.goodput_percent(run.end),
+    "from the faults to steps of all hosts, s": lambda run: sum(each.step_s for each in run.returns()),
     "usual step, ms": lambda run: 1000 * run.usual_s,
     "steps done again": Run.repeated,
     "batches left out": Run.left_out,
@@ -177,6 +202,34 @@ def draw(runs: List[Run], path: Path) -> None:
                     + "\n".join(shapes) + "\n</svg>\n")
 
 
+def draw_returns(runs: List[Run], path: Path) -> None:
+    """One bar for each fault and system, from the fault to the first step of all hosts."""
+    left, width, row = 190, 540, 18
+    rows = [(run.system, each) for same in zip(*(run.returns() for run in runs))
+            for run, each in zip(runs, same)]
+    scale = width / max([1.0, *(each.step_s for _, each in rows)])
+    phases = {"the host or link is down": "#c9ccd1", "until its program starts": "#c0392b",
+              "the program starts and joins": "#7aa5dc"}
+    shapes = [f'<rect x="{left + 190 * i}" y="8" width="12" height="12" fill="{color}"/>'
+              f'<text x="{left + 190 * i + 16}" y="19">{title}</text>'
+              for i, (title, color) in enumerate(phases.items())]
+    top = 14
+    for i, (system, each) in enumerate(rows):
+        is_first = i % len(runs) == 0
+        top += row + 10 * is_first
+        shapes.append(f'<text x="8" y="{top + 12}" font-weight="bold">{TITLES[each.kind] * is_first}</text>'
+                      f'<text x="{left - 6}" y="{top + 12}" text-anchor="end">{system}</text>'
+                      f'<text x="{left + each.step_s * scale + 5:.1f}" y="{top + 12}">'
+                      f'{each.step_s:.1f} s</text>')
+        shapes += [f'<rect x="{left + begin_s * scale:.1f}" y="{top}" height="15" fill="{color}" '
+                   f'width="{(end_s - begin_s) * scale:.1f}"/>'
+                   for begin_s, end_s, color in zip((0.0, *each[1:]), each[1:], phases.values())]
+    path.write_text(f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 790 {top + 26}" fill="#222" '
+                    'font-family="sans-serif" font-size="12">\n'
+                    f'<rect width="790" height="{top + 26}" fill="#fff"/>\n'
+                    + "\n".join(shapes) + "\n</svg>\n")
+
+
 def main() -> None:
     results = Path(sys.argv[1])
     systems: Dict[str, List[Run]] = {}
@@ -185,6 +238,7 @@ def main() -> None:
     print_table(systems)
     medians = [sorted(runs, key=Run.batches)[(len(runs) - 1) // 2] for runs in systems.values()]
     draw(medians, results / "goodput.svg")
+    draw_returns([run for run in medians if run.system in ("onward", "torchft")], results / "returns.svg")
 
 
 if __name__ == "__main__":

@@ -113,7 +113,8 @@ class Run:
                                 each], stdout=subprocess.DEVNULL, check=False, timeout=60)
 
     def measure(self) -> Dict[str, Any]:
-        options, faults = self.options, []
+        options = self.options
+        faults: List[Dict[str, Any]] = []
         begin = time.time()
         moment = begin + FIRST_FAULT_S
         for kind in options.faults:
@@ -121,6 +122,8 @@ class Run:
             faults.append({"kind": kind, "time": time.time()})
             self.strike(kind, VICTIMS[kind])
             sleep_until(moment + (WRONG_STEPS * options.step if kind == "wrong" else options.down))
+            is_process = kind in ("kill", "error", "hang")
+            faults[-1].update(host=VICTIMS[kind], back=faults[-1]["time"] if is_process else time.time())
             self.repair(kind, VICTIMS[kind])
             moment += options.interval
         sleep_until(moment)

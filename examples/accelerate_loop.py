@@ -1,4 +1,4 @@
-"""A loop written with Accelerate, which outlives its workers (doc/users/trainers.md).
+"""A loop written with Accelerate, which outlives its workers (doc/users/reference/trainers.md).
 
     onward run -n 3 --inject kill:worker=1@step=20 -- python3 accelerate_loop.py
 """

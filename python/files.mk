@@ -30,6 +30,7 @@ python_files = \
 	python/onward/_runtime/detour.py \
 	python/onward/_runtime/evidence.py \
 	python/onward/_runtime/failure.py \
+	python/onward/_runtime/first_versions.py \
 	python/onward/_runtime/free_memory.py \
 	python/onward/_runtime/injected.py \
 	python/onward/_runtime/library.py \

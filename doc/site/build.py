@@ -91,7 +91,7 @@ def collect(pages: pathlib.Path) -> List[Any]:
     listing = (TOP / CONTENTS).read_text()
     menu = {part.partition("\n")[0]: section_menu(part) for part in listing.split("\n## ")[1:]}
     listed = {CONTENTS, *pages_in(listing)}
-    missing = {str(path.relative_to(TOP)) for path in TOP.glob("doc/users/*.md")} - listed
+    missing = {str(path.relative_to(TOP)) for path in TOP.glob("doc/users/**/*.md")} - listed
     if missing:
         raise SystemExit(f"site: expected a link in {CONTENTS} to {', '.join(sorted(missing))}")
     developers = [str(path.relative_to(TOP)) for path in sorted(TOP.glob("doc/developers/*.md"))]

@@ -10,7 +10,8 @@
             optimizer.zero_grad()
     task.once(lambda: torch.save(model.state_dict(), "model.pt"))
 
-Start it by `onward run -n 4 -- python3 train.py`, or by `python3 train.py` alone. See doc/users/python.md.
+Start it by `onward run -n 4 -- python3 train.py`, or by `python3 train.py` alone.
+See doc/users/reference/python.md.
 """
 from ._ranks.left_group import allow_process_group
 from ._runtime.library import Error

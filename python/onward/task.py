@@ -326,7 +326,7 @@ class Task(Member):
         else:
             super()._finish()
 
-    # ---- loops that repeat a step after a loss (doc/users/older.md) -----------------------------
+    # ---- loops that repeat a step after a loss (doc/users/reference/older.md) -----------------------------
     def batches(self, source: Union[Iterable[Any], Callable[..., Any]], **state: object) -> Iterator[Any]:
         """The older loop, whose body runs once for each part. Prefer steps() and split().
 
@@ -342,7 +342,8 @@ class Task(Member):
         """
         if self.runtime.phase != "start":
             raise RuntimeError("task.batches() runs all steps of the task, and can be called once; for "
-                               "epochs, expected task.epochs() and task.steps() (doc/users/python.md)")
+                               "epochs, expected task.epochs() and task.steps() "
+                               "(doc/users/reference/python.md)")
         if self.ranks:
             raise RuntimeError("task.batches() does not support ranks; expected task.steps()")
         if self._models:

@@ -3,6 +3,7 @@
 #include "base/beat.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -171,6 +172,28 @@ void notice_name_end(int32_t exit_status, int32_t signal, char *text, size_t tex
         snprintf(text, text_bytes, "signal %d", signal);
     else
         snprintf(text, text_bytes, "exit status %d", exit_status);
+}
+
+struct notice notice_read_end(const char *name)
+{
+    char other[32];
+    struct notice end = {.exit_status = 0};
+    if (sscanf(name, "exit status %3d", &end.exit_status) == 1)
+        return end;
+    for (end.signal = SIGRTMAX; end.signal > 0; end.signal--) {
+        notice_name_end(0, end.signal, other, sizeof other);
+        if (!strcmp(name, other))
+            break;
+    }
+    return end;
+}
+
+bool notice_is_own_end(const struct notice *end)
+{
+    int signal = end->signal, status = end->exit_status;
+    return signal ? signal == SIGSEGV || signal == SIGABRT || signal == SIGBUS ||
+                        signal == SIGFPE || signal == SIGILL
+                  : status != 0 && status != 128 + SIGKILL && status != 128 + SIGTERM;
 }
 
 void beat_target_text(const struct beat_target *target, char text[BEAT_TARGET_BYTES])

@@ -100,6 +100,11 @@ void notice_describe_end(int32_t exit_status, int32_t signal, char *text, size_t
 
 /* Names the kind of end, as in "SIGSEGV" or "exit status 3". */
 void notice_name_end(int32_t exit_status, int32_t signal, char *text, size_t text_bytes);
+/* Reads such a name from a stored event, into the fields exit_status and signal. */
+struct notice notice_read_end(const char *name);
+/* Returns whether the program has crashed or failed by itself. SIGKILL and SIGTERM come from
+ * outside, also where a wrapper makes an exit status of them. */
+bool notice_is_own_end(const struct notice *end);
 
 /* "ADDRESS[,ADDRESS...]:PORT:TOKEN", the token in 16 hexadecimal digits. */
 void beat_target_text(const struct beat_target *target, char text[BEAT_TARGET_BYTES]);

@@ -17,6 +17,9 @@ libbase_la_SOURCES = \
 	src/base/error.c \
 	src/base/error.h \
 	src/base/grow.h \
+	src/base/first_versions.h \
+	src/base/guess.c \
+	src/base/guess.h \
 	src/base/heart.c \
 	src/base/heart.h \
 	src/base/inject.c \
@@ -45,9 +48,14 @@ libbase_la_SOURCES = \
 	src/base/match.h \
 	src/base/memory.c \
 	src/base/memory.h \
+	src/base/message.c \
+	src/base/message.h \
+	src/base/message_table.h \
 	src/base/outage.h \
 	src/base/pages.c \
 	src/base/pages.h \
+	src/base/path_traits.c \
+	src/base/path_traits.h \
 	src/base/portable.c \
 	src/base/portable.h \
 	src/base/process.c \

@@ -13,10 +13,10 @@
 #define JOB_FILES_TRANSCRIPT JOB_FILES_COPIES "/stream.%d" /* of the launcher's descriptor */
 #define JOB_FILES_LINKS "links"      /* a folder of hard links, each named by its inode */
 #define JOB_FILES_WRITTEN "written." /* and a host: a letter, a path and a zero for each file */
-#define JOB_FILES_LOGS "logs"        /* a folder of marks; see files/step_logs.h */
+#define JOB_FILES_LOGS "logs"        /* a folder of marks; see preload/files/step_logs.h */
 #define JOB_FILES_RENAMED "renamed"  /* old and new paths in turn, each with a zero */
 #define JOB_FILES_REFUSED "refused"  /* The job script has changed an input. */
-#define JOB_FILES_PRINTED JOB_FILES_COPIES "/printed" /* see world/own_transcript.h */
+#define JOB_FILES_PRINTED JOB_FILES_COPIES "/printed" /* see fixed_ranks/world/own_transcript.h */
 
 /* The letters of JOB_FILES_WRITTEN. */
 enum {

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 enum { EXITING = 0x4 }; /* the kernel's PF_EXITING */
-enum { STAT_BYTES = 512, STATUS_BYTES = 16384 };
+enum { STAT_BYTES = 512, STATUS_BYTES = 16384, START_FIELD = 22 };
 
 size_t process_read_file(pid_t pid, const char *name, char *bytes, size_t room)
 {
@@ -83,6 +83,17 @@ uint64_t process_ticks_now(void)
     uint64_t ticks_per_s = (uint64_t)sysconf(_SC_CLK_TCK);
     clock_gettime(CLOCK_BOOTTIME, &now);
     return (uint64_t)now.tv_sec * ticks_per_s + (uint64_t)now.tv_nsec * ticks_per_s / 1000000000;
+}
+
+double process_age_s(pid_t pid)
+{
+    char text[STAT_BYTES];
+    process_read_file(pid, "stat", text, sizeof text);
+    const char *at = strrchr(text, ')');
+    for (int field = 2; at && field < START_FIELD; field++)
+        at = strchr(at + 1, ' ');
+    return at ? ((double)process_ticks_now() + 1 - strtod(at, NULL)) / (double)sysconf(_SC_CLK_TCK)
+              : -1;
 }
 
 /* A program may end its first thread, and go on in the others. */

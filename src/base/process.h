@@ -30,6 +30,8 @@ int process_killed_status(pid_t pid);
 
 /* Returns the present time in the clock ticks that a process's start is noted in. */
 uint64_t process_ticks_now(void);
+/* Returns the seconds since the process was started, rounded up to a tick, or -1. */
+double process_age_s(pid_t pid);
 /* Returns whether a process of this user has begun to exit, and has not yet released all that it
  * holds. Only processes count that were started after `since_ticks`. */
 bool process_is_any_dying(uint64_t since_ticks);

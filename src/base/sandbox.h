@@ -1,7 +1,8 @@
 /* sandbox.h - the folder in which a drill runs a program, so that no file of the user's changes.
  *
  *     SANDBOX/inside/PATH     a copy of the working directory, which the drill makes
- *     SANDBOX/outside/PATH    what the program writes anywhere else; src/files leads it here */
+ *     SANDBOX/outside/PATH    what the program writes anywhere else; src/preload/files leads it
+ * here */
 #ifndef BASE_SANDBOX_H
 #define BASE_SANDBOX_H
 

@@ -13,6 +13,8 @@
 #include "base/error.h"
 
 #define SPAWNED_VARIABLE "ONWARD_SPAWNED"
+/* The launcher sets this where a spawn works on any host of the running mpirun. */
+#define REMOTE_SPAWNS_VARIABLE "ONWARD_REMOTE_SPAWNS"
 
 /* RANK_PROGRAM is the parent of every program that onward starts under mpirun. For a spawned
  * program, its arguments are RANK_SPAWNED, the program's file, and the program's argv. */

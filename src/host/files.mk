@@ -1,7 +1,7 @@
 # src/host: what runs on each host of a task.
 noinst_LTLIBRARIES += libhost.la
 libhost_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags)
-libhost_la_SOURCES = \
+libhost_la_SOURCES = src/preload/files/first_versions.c src/preload/files/path.c \
 	src/host/clean.c \
 	src/host/clean.h \
 	src/host/leftovers.c \

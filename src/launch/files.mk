@@ -21,3 +21,4 @@ include src/launch/recipe/files.mk
 include src/launch/job_step/files.mk
 include src/launch/pool/files.mk
 include src/launch/supervise/files.mk
+include src/launch/job/files.mk

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "files/call.h"
+#include "preload/files/call.h"
 
 typedef uintptr_t handle;
 

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 /* clang-format off */
-/* Defines MPI_name and PMPI_name, with files/call.h. `result` may call the wrapped one as `next`. */
+/* Defines MPI_name and PMPI_name, with preload/files/call.h. `result` may call the wrapped one as `next`. */
 #define WRAP_ONE(name, parameters, result) \
     WRAPPER(int, name, LIST parameters) { int (*next) parameters = &NEXT(name); return result; }
 #define WRAP(name, parameters, result) \

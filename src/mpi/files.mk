@@ -25,7 +25,9 @@ libonwardmpi_la_SOURCES = \
 	src/mpi/transport_spawn.c \
 	src/mpi/transport_state.c \
 	src/mpi/transport_world.c \
-	src/mpi/ulfm.h
+	src/mpi/ulfm.h \
+	src/mpi/yielding.c \
+	src/mpi/yielding.h
 # The wrappers of MPI's functions are for users' programs. onward's own programs do without them.
 noinst_LTLIBRARIES += libintercept.la
 libintercept_la_CPPFLAGS = $(libonwardmpi_la_CPPFLAGS)

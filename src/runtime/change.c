@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "runtime/change.h"
 #include "runtime/change_pass.h"
 #include "runtime/controller/traces.h"
@@ -297,9 +298,9 @@ static int end_bad_input(struct onward *ow, const struct pass *pass)
     if (ow->control) {
         if (ow->error.code != ONWARD_ERR_INPUT)
             error_set(&ow->error, ONWARD_ERR_INPUT,
-                      "task %s: the state could not be restored; a worker's log says why: what is "
+                      "task %s: the state could not be restored; %s says why: what is "
                       "stored holds other arrays than the program protects, or is damaged",
-                      ow->options.task);
+                      ow->options.task, message_text(MESSAGE_LOG_OF_WORKER));
         control_write_end(ow, ONWARD_ERR_INPUT, ow->error.text);
     }
     transport_adopt(ow->transport);
@@ -359,6 +360,8 @@ static int join_newcomers(struct onward *ow, struct pass *pass)
     if (code == ONWARD_OK && offers) {
         fault_at_phase(ow, INJECT_PHASE_JOIN);
         code = transport_join(ow->transport, &pass->rank, &pass->size);
+        if (ow->control)
+            control_count_spawn(ow, code == ONWARD_OK);
     }
     if (code == ONWARD_ERR_LOST && ow->control)
         control_warn(ow, "a member was lost while those who were spawned joined");
@@ -427,9 +430,8 @@ int change_run(struct onward *ow)
     if (!can_run && ow->control && control_ends(ow))
         return control_end_error(ow); /* The launcher ends the others. */
     if (!can_run)
-        return error_set(&ow->error, ONWARD_ERR_NO_FAULT_TOLERANCE,
-                         "a member was lost, and MPI runs without fault tolerance: start with "
-                         "mpirun --with-ft ulfm");
+        return error_set(&ow->error, ONWARD_ERR_NO_FAULT_TOLERANCE, "%s",
+                         message_text(MESSAGE_NO_FAULT_TOLERANCE));
     watchdog_arm(ow->marks.watchdog, ow->options.reform_limit_s, WATCHDOG_KILL_UNLESS_BUSY);
     mark_blocked(ow, ow->control && !is_first);
     wake_idle_members(ow);
@@ -447,6 +449,6 @@ int change_run(struct onward *ow)
     watchdog_disarm(ow->marks.watchdog);
     if (code == ONWARD_OK || ow->error.code == code)
         return code;
-    return error_set(&ow->error, code, "the lineup could not be formed again in %d passes: %s",
-                     MAX_PASSES, onward_error_message(code));
+    return error_set(&ow->error, code, "%s",
+                     MESSAGE(NO_LINEUP, "%d %s", MAX_PASSES, onward_error_message(code))->text);
 }

@@ -186,6 +186,7 @@ int onward_finish(struct onward *ow)
 
 int onward_next(struct onward *ow, struct onward_role *role)
 {
+    handle_end_setup();
     mark_place(ow, BEAT_INSIDE);
     step_errors_end(ow);
     state_follow_pointers(ow);

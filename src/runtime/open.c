@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/resident.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/deferred_signals.h"
@@ -73,7 +74,7 @@ static int share_news(struct onward *ow, int code)
     int sent = exchange_news(ow, news);
     if (sent != ONWARD_OK) {
         free(news);
-        return error_set(&ow->error, sent, "the controller did not answer as this member opened");
+        return error_set(&ow->error, sent, "%s", message_text(MESSAGE_NO_ANSWER_AT_OPEN));
     }
     code = news->code;
     ow->run = news->run;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "runtime/controller/epoch.h"
 #include "runtime/member/marks.h"
 #include "runtime/state/refusals.h"
@@ -35,7 +36,8 @@ static int reach_round(struct onward *ow, enum roll_wish wish, size_t bytes)
     for (;;) {
         int verdict = await_role(ow, program);
         if (verdict == ONWARD_DONE)
-            return error_set(&ow->error, ONWARD_ERR_LOST, "the task ended without this worker");
+            return error_set(&ow->error, ONWARD_ERR_LOST, "the task ended without this %s",
+                             message_text(MESSAGE_WORKER_NOUN));
         if (verdict < 0)
             return verdict;
         if (wish == WISH_TOTAL && kept->is_agreed && !kept->has_newcomers)
@@ -95,6 +97,7 @@ int onward_keep(struct onward *ow, onward_save *save, void *context, struct onwa
     if (!save || !state)
         return error_set(&ow->error, ONWARD_ERR_ARGUMENT, "onward_keep: an argument is NULL");
     *state = (struct onward_state){0};
+    handle_end_setup();
     if (ow->dedicated)
         return onward_control(ow);
     int verdict = kept_create(ow, save, context);

@@ -26,10 +26,10 @@ limit_s=${limit_s:-600} # of each launch
 # All others take $patient_s: `lab crash' closes connections, and needs no detection.
 # shellcheck disable=SC2034
 silent_s=8 patient_s=120
-hash=$(printf '%s' "$builddir/$name" | cksum)
+hash=$(printf '%s' "$builddir/$name${ONWARD_TEST_STACK:-}" | cksum)
 hash=${hash%% *}
 export LAB_NAME=ow$((hash % 100000000)) LAB_SHARE="$srcdir:$builddir" LAB_LIFE_S=3000 LAB_CONNECT_S=5
-work=$builddir/lab-work/$(basename "$0") # so that none is how another one begins: it is how processes are found
+work=$builddir/lab-work/${ONWARD_TEST_STACK:+$ONWARD_TEST_STACK.}$(basename "$0") # so that none is how another one begins: it is how processes are found
 export ONWARD_DIR="$work" TRIAL_END_HELD="$work/end-held"
 # shellcheck source=tests/mpi/lib/await.sh
 . "$srcdir/tests/mpi/lib/await.sh"
@@ -45,7 +45,10 @@ fail() {
     said=1
     echo "FAIL: $*"
     note_more || true
-    for f in "$work"/*.log; do [ ! -e "$f" ] || { echo "--- $f"; tail -n 40 "$f"; }; done
+    # A long wait fills a log with lines of progress. Only the last one of a series is shown.
+    for f in "$work"/*.log; do
+        [ ! -e "$f" ] || { echo "--- $f"; tac "$f" | awk '{ again = was; was = /^step [0-9]+ .* steps\/s/ } !(again && was)' | head -n 40 | tac; }
+    done
     exit 1
 }
 

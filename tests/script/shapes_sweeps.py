@@ -159,6 +159,17 @@ def long_after_short():
     return model
 
 
+def probe_in_a_step():
+    model, optimizer = begin()
+    for step in range(6):
+        update(model, optimizer, torch.randn(4, 4))
+        if step == 3:
+            probe, own_optimizer = begin()
+            for _ in range(30):
+                update(probe, own_optimizer, torch.randn(4, 4))
+    return model
+
+
 def found_late():
     def work(step):
         print("begins", step)

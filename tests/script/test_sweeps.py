@@ -57,7 +57,8 @@ def test_long_trial_after_short_ones_is_saved(task, dear_light_copies):
     assert made.start(40, TRIALS="1").result["value"] == made.run_plain(TRIALS="1")["value"]
 
 
-def test_long_turn_without_its_copy_begins_again(task, dear_light_copies, monkeypatch):
+@pytest.fixture
+def long_turns(monkeypatch):
     plain = saving.Saver.note_unreachable
 
     def note_much_later(saver, loop):
@@ -65,11 +66,23 @@ def test_long_turn_without_its_copy_begins_again(task, dear_light_copies, monkey
         plain(saver, loop)
 
     monkeypatch.setattr(saving.Saver, "note_unreachable", note_much_later)
+
+
+def test_long_turn_without_its_copy_begins_again(task, dear_light_copies, long_turns):
     made = task("shapes_sweeps.long_after_short")
     made.is_save_near = False
     assert "a long turn" in made.start(saves=lambda step: step == 2).restart
     assert made.start(2, saves=lambda _: False, stop=50).restart is None
     assert made.start(50).result["value"] == made.run_plain()["value"]
+
+
+def test_turn_that_no_start_would_copy_goes_on(task, long_turns):
+    made = task("shapes_sweeps.probe_in_a_step")
+    expected, first = made.run_plain()["value"], made.start()
+    assert (first.restart, first.result.get("value")) == (None, expected)
+    for step in 3, max(made.snapshots):
+        again = made.start(step, saves=lambda _: False)
+        assert (again.restart, again.result.get("value")) == (None, expected)
 
 
 _LIBRARIES = {

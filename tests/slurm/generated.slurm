@@ -20,8 +20,10 @@ start_slurm $((3 * partitions))
 as_user "'$builddir/pypi/bin/python' -c ''" || { echo "cannot run here: only root can run $builddir/pypi/bin/python"; exit 77; }
 mkdir "$work/programs"
 cp "$generator/work.py" "$work/programs"
-MPICH_CC=gcc "$MPICH/mpicc" -O1 -I"$srcdir/include" "$generator/work.c" -o "$work/programs/work" -L"$builddir/.libs" \
-    -Wl,-rpath,"$builddir/.libs:$MPICH/../lib" -lonward-block || fail "the program cannot be built"
+for build in work=0 next=1; do
+    MPICH_CC=gcc "$MPICH/mpicc" -O1 -I"$srcdir/include" "$generator/work.c" -DBUILD="${build#*=}" -o "$work/programs/${build%=*}" -L"$builddir/.libs" \
+        -Wl,-rpath,"$builddir/.libs:$MPICH/../lib" -lonward-block || fail "the program cannot be built"
+done
 
 note_more() { :; } # The logs of so many nodes would bury the verdicts.
 JOB_PATH=$builddir/pypi/bin:$job_path PYTHONPATH=$srcdir/python python3 -B "$generator/run.py" "$work" $partitions "$@" ||

@@ -22,7 +22,10 @@ $4 onward torchrun --requeue --nnodes 2 --nproc-per-node 1 '$script'
 echo "last \$?" >>trace
 END
     await_step 300 "train-$job" 5
+    [ -z "$4" ] || touch "$work/patient" # A real Slurm leaves onward minutes for its save, and the lab only seconds.
     "$lab" crash "$2"
+    [ -z "$4" ] || await 120 grep -q 'goes back into the queue' "$work/$1.log"
+    rm -f "$work/patient"
     await 120 node_is "$2" down
     rm "$CUES/slow" "$CUES/wait.$STEPS"
     await 300 is_pending "$job"

@@ -20,10 +20,10 @@ note_more() {
 }
 
 # With a short SlurmdTimeout, Slurm takes healthy nodes on busy cores for down too. So the lab stands in for that
-# timeout, and reports each node that has been without power for 12 s.
+# timeout, and reports each node that has been without power for 12 s. The file $work/patient holds that report back.
 report_when_dead() { # NODE
     while sleep 3; do
-        if has_power "$1" || { sleep 12 && has_power "$1"; }; then continue; fi
+        if has_power "$1" || [ -e "$work/patient" ] || { sleep 12 && has_power "$1"; }; then continue; fi
         at_login scontrol update "NodeName=$1" State=DOWN "Reason='Not responding'" || continue
         until has_power "$1"; do sleep 1; done
     done

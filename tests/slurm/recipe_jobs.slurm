@@ -21,12 +21,15 @@ END
 }
 said() { [ "$(grep -c -e "$1" "$work/$case.log")" -ge "${2:-1}" ]; } # TEXT [COUNT]
 must_say() { said "$@" || fail "$case: expected to hear: $1"; }
+count_warnings() { cat "$work/$case.log" "$work"/*/events.jsonl | grep -c 'asked the task to stop\|onward, after a signal' || true; }
+is_warned() { [ "$(count_warnings)" -gt "$warnings" ]; }
 # The code is held, so that it cannot finish before the warning has reached onward.
 warn_job() { # PROGRAM
     pid=$(on n0 "pgrep -x $1")
     on n0 "kill -STOP $pid"
+    warnings=$(count_warnings)
     at_login scancel --full --signal=TERM "$job"
-    await 100 said 'asked the task to stop'
+    await 100 is_warned
     on n0 "kill -CONT $pid" || true
 }
 revive() {

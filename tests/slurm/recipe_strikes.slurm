@@ -7,7 +7,7 @@ export SLURM_GRACE_S=600
 start_slurm 3
 mkdir "$work/plain" "$work/files"
 # shellcheck disable=SC2016
-sed -n '/^```yaml/,/^```$/p' "$srcdir/doc/users/recipes.md" | grep -v '^```' >"$work/relax.yaml"
+sed -n '/^```yaml/,/^```$/p' "$srcdir/doc/users/reference/recipes.md" | grep -v '^```' >"$work/relax.yaml"
 printf '%s\n' 'STEPS = 30' 'PAUSE = 0.1' 'SLOW_STOP = 2' | tee "$work/plain/in" >"$work/files/in"
 (cd "$work/plain" && "$relax" in >out)
 cd "$work/files" || exit 1

@@ -14,12 +14,13 @@ start_slurm 6
 chown nobody "$work"
 cat >"$work/limited.sh" <<END
 #!/bin/sh
+#SBATCH --no-kill
 export HOME='$work' PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1
 onward run --task limited -- $python '$steady' '$work/limited'
 until [ -e next ]; do sleep 1; done
 srun --exact --gpus-per-node=1 true
 END
-job=$(at_login "$as_user sbatch --parsable -N 6 --ntasks-per-node=1 --gpus-per-node=1 --no-kill -o limited.log limited.sh")
+job=$(at_login "$as_user sbatch --parsable -N 6 --ntasks-per-node=1 --gpus-per-node=1 -o limited.log limited.sh")
 trains_with limited 6 200
 [ "$(opening limited 1 | field workers)" = 6 ] || fail "it began without some nodes: $(opening limited 1)"
 grep -q 'rate limit exceeded' "$SLURM_LAB/log/slurmctld.log" || fail "Slurm has limited no call"

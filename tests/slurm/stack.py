@@ -78,6 +78,7 @@ def train_with_transformers(config):
         def on_step_end(self, _arguments, state, _control, **_):
             strike(config, "transformers", state.global_step)
 
+    vars(torch.cpu).setdefault("set_device", lambda device: None)  # PyTorch 2.1 lacks it.
     arguments = transformers.TrainingArguments(
         "out", per_device_train_batch_size=4, num_train_epochs=2, learning_rate=0.05, optim="sgd",
         use_cpu=True, ddp_backend="gloo", report_to=[], save_strategy="no", disable_tqdm=True)

@@ -16,10 +16,10 @@ for round in 2 3 4; do
     run=$round/torchft
     mkdir -p $run
     { echo 'start 0 7'; steps 1 10 0 4 0 0; steps 11 20 $round 3 10 0; steps 21 30 4 4 10 0; } >$run/n0.steps
-    { steps 1 10 0 4 0 0; steps 27 30 4.1 4 10 1; } >$run/n1.steps
+    { steps 1 10 0 4 0 0; echo 'start 12 8'; steps 27 30 4.1 4 10 1; } >$run/n1.steps
     steps 29 40 10 4 10 0 >$run/n2.steps
-    echo '{"system": "torchft", "step_s": 1, "begin": 5, "end": 58, "faults": [{"kind": "kill", "time": 10.2},
-        {"kind": "crash", "time": 34.5}, {"kind": "power", "time": 50.7}, {"kind": "hang", "time": 56}]}' >$run/run.json
+    echo '{"system": "torchft", "step_s": 1, "begin": 5, "end": 58, "faults": [{"kind": "kill", "time": 10.2, "back": 10.2},
+        {"kind": "crash", "time": 34.5, "back": 36}, {"kind": "power", "time": 50.7, "back": 52}, {"kind": "hang", "time": 56, "back": 56}]}' >$run/run.json
 done
 PYTHONUTF8=1 python3 -B "$report" . >table
 diff - table <<END
@@ -31,12 +31,14 @@ diff - table <<END
 | power cut, s | 7 |
 | goodput before the wrong bits, % | 61 |
 | goodput with them, % | 61 |
+| from the faults to steps of all hosts, s | 29 |
 | usual step, ms | 1,000 |
 | steps done again | 2 |
 | batches left out | 10 |
 | wrong steps in the model | 2 |
 END
 grep -q '>2 wrong steps kept<' goodput.svg
+grep -q '>14.8 s<' returns.svg # Step 21 is the first of four workers after the kill.
 
 # Steps of twice their sleep halve the goodput, and a line says so.
 sed -i 's/"step_s": 1/"step_s": 0.5/' ./*/torchft/run.json

@@ -118,7 +118,7 @@ tests_unit_launch_task_test_notify_SOURCES = tests/unit/launch/task/test_notify.
 tests_unit_launch_task_test_notify_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags) \
 	-DNOTIFY_LIMIT_S=0.5 -DNOTIFY_GATHER_S=1000.0 -DNOTIFY_APART_S=1000.0
 tests_unit_launch_task_test_notify_LDADD = libcli.la $(store_test_ldadd)
-script_tests += tests/unit/launch/supervise/notify.sh tests/unit/launch/follow/monitor.sh tests/unit/launch/follow/rank_words.sh
+script_tests += tests/unit/launch/supervise/notify.sh tests/unit/launch/follow/monitor.sh
 script_tests += tests/unit/cli/report/report.sh tests/unit/cli/report/report_page.sh
 EXTRA_DIST += tests/unit/cli/report/report_lib.sh
 unit_tests += tests/unit/host/keeper/test_channel

@@ -21,6 +21,11 @@ tests_unit_runtime_member_test_bell_LDADD = $(store_test_ldadd)
 tests_unit_mpi_test_outbox_SOURCES = tests/unit/mpi/test_outbox.c src/mpi/outbox.c
 tests_unit_mpi_test_outbox_CPPFLAGS = $(libonwardmpi_la_CPPFLAGS) $(unit_cflags)
 tests_unit_mpi_test_outbox_LDADD = $(MPI_LIBS) $(CHECK_LIBS)
+unit_tests += tests/unit/mpi/test_yielding
+tests_unit_mpi_test_yielding_SOURCES = tests/unit/mpi/test_yielding.c src/mpi/yielding.c
+tests_unit_mpi_test_yielding_CPPFLAGS = $(libonwardmpi_la_CPPFLAGS) $(unit_cflags)
+tests_unit_mpi_test_yielding_LDFLAGS = $(AM_LDFLAGS) -export-dynamic
+tests_unit_mpi_test_yielding_LDADD = $(MPI_LIBS) $(CHECK_LIBS)
 # The public interface, as a program has it.
 unit_tests += tests/unit/runtime/test_options
 tests_unit_runtime_test_options_SOURCES = tests/unit/runtime/test_options.c tests/unit/runtime/released_program.c \

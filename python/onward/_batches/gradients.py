@@ -90,7 +90,8 @@ class Gradients:
             raise RuntimeError("backward() was called again after the gradients of this part were summed; "
                                "put every call but the last into `with task.no_sync():', as with "
                                "DistributedDataParallel. For optimizers that step in turn, and for reentrant "
-                               "checkpointing, expected task.steps() and task.split() (doc/users/python.md)")
+                               "checkpointing, expected task.steps() and task.split() "
+                               "(doc/users/reference/python.md)")
         self.settle()
 
     @contextlib.contextmanager

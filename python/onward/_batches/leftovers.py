@@ -8,7 +8,7 @@ from typing import Any, Callable, Dict, Iterator, Optional
 import torch
 
 _REFUSAL = ("batches: gradients are left from the batch before; expected optimizer.step() for each batch. "
-            "To accumulate, take a larger batch of more parts (doc/users/python.md)")
+            "To accumulate, take a larger batch of more parts (doc/users/reference/python.md)")
 
 
 class Leftovers:

@@ -62,7 +62,8 @@ class Loop:
             if not (hasattr(each, "state_dict") and hasattr(each, "load_state_dict")):
                 raise TypeError(f"batches: {name} is a {type(each).__name__}; expected an object with "
                                 "state_dict() and load_state_dict(), or a random generator. task.keep() of "
-                                "the loop over task.steps() takes plain values, too (doc/users/python.md)")
+                                "the loop over task.steps() takes plain values, too "
+                                "(doc/users/reference/python.md)")
         use_one_thread()
         seeds.plant(task.seed)
         self.source = data.make_source(task, source)

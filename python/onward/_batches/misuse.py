@@ -14,7 +14,8 @@ _MARKS = 4093  # Sums of so small numbers are exact in a float.
 
 def refuse(what: str) -> NoReturn:
     """Raises the error that points to the loop of steps.py."""
-    raise ValueError(f"batches: {what}; expected task.steps() and task.split() (doc/users/python.md)")
+    raise ValueError(f"batches: {what}; expected task.steps() and task.split() "
+                     "(doc/users/reference/python.md)")
 
 
 def _subsets(source: Any) -> List[Any]:
@@ -46,7 +47,7 @@ class Misuse:
     def _warn(self, what: str) -> None:
         if self._task.rank == 0 and what not in self._warnings:
             self._warnings.add(what)
-            self._task.runtime.warn(f"batches: {what}; see task.steps() in doc/users/python.md")
+            self._task.runtime.warn(f"batches: {what}; see task.steps() in doc/users/reference/python.md")
 
     def _read_rates(self) -> List[float]:
         return [float(group.get("lr") or 0) for each in self._optimizers for group in each.param_groups]

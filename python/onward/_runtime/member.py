@@ -92,7 +92,8 @@ class Member:
     def _current_role(self, name: str) -> library.Role:
         if self.runtime.phase == "start":
             raise RuntimeError(f"task.{name} is known only in the loop and after it; for work that one "
-                               "worker does before the loop, see task.once() in doc/users/python.md")
+                               "worker does before the loop, see task.once() in "
+                               "doc/users/reference/python.md")
         return self.runtime.role
 
     @functools.cached_property
@@ -229,7 +230,7 @@ class Member:
         if self.runtime.is_summing or self.runtime.phase == "forward":
             raise RuntimeError("task.sum() cannot be called while gradients are summed, or with "
                                "task.steps(); expected task.metric() in task.split(), which gives "
-                               "task.means (doc/users/python.md)")
+                               "task.means (doc/users/reference/python.md)")
         self.is_in_sum = True
         try:
             return self._sum_parts(contribution)
@@ -309,7 +310,7 @@ class Member:
         if self.runtime.phase != "final":
             self.runtime.give_up(f"the program ended in step {self.step} of {self.step_count}; for `break', "
                                  "and for a task without a number of steps, see task.steps() in "
-                                 "doc/users/python.md")
+                                 "doc/users/reference/python.md")
         rank = self.runtime.role.rank
         while (verdict := self.runtime.next()) > 0:
             # The lineup changed after the loop. If this worker has rank 0 only now, the one before it may

@@ -12,7 +12,7 @@ import threading
 import time
 from typing import Any, Callable, Dict, List, NoReturn, Optional, Sequence, Tuple, cast
 
-from . import evidence, failure, library, stack_dump, wire
+from . import evidence, failure, first_versions, library, stack_dump, wire
 from .detour import Detour
 from .library import BYTE, DOUBLE, FINISH, FLOAT, INT32, INT64, STEP, UINT64, WIDTHS, Arrival, Error, Offer
 
@@ -216,6 +216,7 @@ class Runtime:
     def next(self) -> int:
         """Ends the step, and waits for the next. Returns an enum onward_verdict, or a negative error."""
         self.is_lost = self.is_summing = False
+        first_versions.end_setup()
         return self._calls.next(self._handle, C.byref(self.role))
 
     # ---- sums ------------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-"""Tells of a Python that is newer than those of doc/users/support.md."""
+"""Tells of a Python that is newer than those of doc/users/reference/support.md."""
 import sys
 from typing import Optional
 

@@ -10,11 +10,11 @@ import sys
 import traceback
 from typing import Iterator, Optional
 
-from .._runtime import failure
+from .._runtime import failure, first_versions
 from .._variables import ownership
 from .files import libfiles
 
-_OF_DEVICE = -1  # SCRIPT_OF_DEVICE in src/fixed_ranks/protocol.h
+_OF_DEVICE = -1  # SCRIPT_OF_DEVICE in src/fixed_ranks/member/protocol.h
 _SIGNS_OF_DEVICE = re.compile(r"CUDA|HIP error|NCCL|cuDNN|CUBLAS|CUDNN")
 _MOST_CAUSES = 16
 
@@ -82,4 +82,5 @@ def show(run: str, error: BaseException) -> None:
     with libfiles.suspended():
         is_new = _is_new(run, error)
     with contextlib.nullcontext() if is_new else contextlib.redirect_stderr(io.StringIO()):
-        sys.excepthook(type(error), error, error.__traceback__)
+        with first_versions.ReadingCode():
+            sys.excepthook(type(error), error, error.__traceback__)

@@ -1,4 +1,4 @@
-"""The script's end of the socket to its member. src/fixed_ranks/protocol.h describes the messages."""
+"""The script's end of the socket to its member. src/fixed_ranks/member/protocol.h describes the messages."""
 import contextlib
 import json
 import os
@@ -112,8 +112,8 @@ class Member:
         error = sys.exc_info()[1]
         if isinstance(error, SystemExit) and error.__context__:  # as torch.multiprocessing ends a process
             error = error.__context__
-        self.say(FAILS, f"the script raises {type(error).__name__}{errors.place(error)}", self.stage,
-                 exit_status, errors.cause(error))
+        raised = f"{type(error).__name__}{errors.place(error)}"
+        self.say(FAILS, f"the script raises {raised}\0{raised}", self.stage, exit_status, errors.cause(error))
 
     def fail_restore(self, text: str) -> NoReturn:
         """Ends this start after an error in onward's own code, which the script must not catch."""

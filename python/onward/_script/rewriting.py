@@ -31,6 +31,7 @@ import sys
 import types
 from typing import Any, Callable, Collection, Dict, List, Optional, Set
 
+from .._runtime import first_versions
 from .._variables.ownership import installed_package, is_own_file, is_standard
 from . import guard, library_loops
 
@@ -342,3 +343,4 @@ def install() -> None:
         return _follow_functions(code, name, lambda: loader.get_data(path)) if can_learn(path) else code
 
     guard.LOOPS.replace(importlib.machinery.SourceFileLoader, "get_code", get_code)
+    first_versions.follow_code()

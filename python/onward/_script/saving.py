@@ -66,6 +66,8 @@ class Saver:
     def note_unreachable(self, loop: Loop) -> None:
         """A step cannot be saved, since this turn of the loop was taken for a short one. If the turn lasts,
         it is begun again. The next start then makes all light copies up to here."""
+        if not loop.top_s and not loop.top_copy and loop.first_step_turn != loop.turn:
+            return  # The loop has had no inner steps before this turn, so no start would copy its top.
         if not loop.unsaved_steps:
             loop.unsaved_s = time.monotonic()
         loop.unsaved_steps += 1

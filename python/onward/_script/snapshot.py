@@ -1,6 +1,6 @@
 """The files in which a script hands its state to its member, and gets it back.
 
-src/store/checkpoint/script_part.h has the format, and src/fixed_ranks/protocol.h the roles of the blobs.
+src/store/checkpoint/script_part.h has the format, and src/fixed_ranks/member/protocol.h the blobs' roles.
 
 Blob 0 is the manifest, in JSON, and blob 1 the record of the files. This file needs no PyTorch, since a new
 start reads the manifest before the script imports anything.

@@ -6,7 +6,7 @@ import os
 import sys
 import types
 import zlib
-from typing import Any, List, Set
+from typing import Any, List, NoReturn, Set
 
 from .._runtime import stack_dump, tested
 from .._variables import choices
@@ -88,10 +88,7 @@ class Start:
                         is_careful=facts["is_careful"] or os.path.exists(self.own_file("failed"))
                         or bool(self._hides_prepared))
         except files.libfiles.ChangedInput as error:
-            self.output.write(str(error))
-            self.member.say(member.FAILS, "the job script has changed an input", member.ON_PURPOSE, _REFUSED)
-            self.member.end(_REFUSED)
-            sys.exit(_REFUSED)
+            self._refuse(str(error), "the job script has changed an input")
         if self.manifest:
             self.signals.begin()
             self.output.mute()
@@ -103,6 +100,12 @@ class Start:
         os.register_at_fork(after_in_child=self._leave_child)
         place.switch(True)
         guard.SAVING.after_import("torch", self._begin_training)
+
+    def _refuse(self, text: str, cause: str) -> NoReturn:
+        self.output.write(text)
+        self.member.say(member.FAILS, cause, member.ON_PURPOSE, _REFUSED)
+        self.member.end(_REFUSED)
+        os._exit(_REFUSED)
 
     def own_file(self, name: str) -> str:
         return os.path.join(self.run, "script", f"{name}.{self.name}")
@@ -142,7 +145,10 @@ class Start:
         if self.member.facts["drill"]:
             with files.suspended(), open(self._shared_chance(), "w") as file:
                 json.dump(self.chance.record, file)
-        files.end_setup()
+        try:
+            files.end_setup()
+        except files.libfiles.ChangedInput as error:
+            self._refuse(str(error), "an input has changed")
 
     def _prepared_note(self) -> str:
         return os.path.join(self.run, "script", "hides_prepared")
@@ -261,7 +267,8 @@ class Start:
             self.member.send(member.ENDS)
         with guard.SIGNALS:
             self.signals.end()
-        place.switch(False)
+        with guard.SAVING:
+            place.switch(False)
         self.member.end(exit_status)
 
     def _end_training(self, exit_status: int) -> None:

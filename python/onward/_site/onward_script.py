@@ -12,7 +12,7 @@ _TOOLS = ("torchrun torch.distributed.run torch.distributed.launch accelerate ac
 
 
 def _run_as_it_is():  # type: () -> None
-    """Executes the user's own command again. src/entry/python_command.c then leaves the process alone."""
+    """Executes the user's own command again. libonward-entry then leaves the process alone."""
     with open("/proc/self/cmdline", "rb") as file:
         command = file.read().split(b"\0")[:-1]
     at = command.index(b"--job-step")
@@ -28,8 +28,11 @@ def _is_other_program(words):  # type: (list[str]) -> bool
     """Python itself words the error for a script that is missing."""
     if words[0] == "-c" and "spawn_main" not in words[1]:  # multiprocessing starts its helpers so, too.
         return True
-    is_source = words[0].startswith("-") or os.path.isdir(words[0]) or os.path.isfile(words[0]) \
-        and os.access(words[0], os.R_OK) and not words[0].endswith((".pyc", ".pyz", ".pex", ".zip"))
+    run = os.path.dirname(os.path.dirname(os.environ.get("ONWARD_JOB_STEP", "")))
+    was_removed = os.path.isfile(os.path.join(run, "first-versions/tree" + os.path.realpath(words[0])))
+    is_source = was_removed or words[0].startswith("-") or os.path.isdir(words[0]) \
+        or os.path.isfile(words[0]) and os.access(words[0], os.R_OK) \
+        and not words[0].endswith((".pyc", ".pyz", ".pex", ".zip"))
     return sys.version_info < (3, 9) or os.path.basename(words[words[0] == "-m"]) in _TOOLS or not is_source
 
 

@@ -265,7 +265,7 @@ class Meetings:
             return
         self._failures += 1
         if self._failures == _MOST_FAILURES:
-            raise RuntimeError(f"{cause}; for the network, see doc/users/gpus.md")
+            raise RuntimeError(f"{cause}; for the network, see doc/users/reference/gpus.md")
         limit = time.monotonic() + _NOTICE_S
         # Without ULFM only the launcher can end a round, once it has found the lost worker.
         while self._runtime.waiting():

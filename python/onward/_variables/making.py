@@ -304,7 +304,7 @@ class Maker:
         is_claimed = self._claim(live, kind) and not getattr(live, "closed", False)
         if is_claimed:
             self._made[number] = live
-        state = self.value(node)
+        state = self.value(node, row.parts(live) if is_claimed and row else ABSENT)
         if is_claimed and row and not row.fits(live, state):
             is_claimed = False
             del self._made[number]

@@ -52,6 +52,13 @@ def _name_file(file: Any) -> Any:
     return os.fsdecode(name) if isinstance(name, (str, bytes, os.PathLike)) else None
 
 
+def _list_below(file: Any) -> Tuple[Any]:
+    """A second compressor over the same file would end its stream in the middle of the first one's data."""
+    if _is_compressed(file):
+        return getattr(file, "fileobj", None) or getattr(file, "_fp", None),
+    return file.buffer if isinstance(file, io.TextIOWrapper) else None,
+
+
 def _get_file(file: Any) -> Any:
     with contextlib.suppress(ValueError):  # A detached wrapper cannot even say that it is closed.
         if not file.closed:
@@ -106,7 +113,7 @@ def _make_file(kind: Any, state: Any) -> Any:
 def _get_compressed(file: Any) -> Any:
     if file.closed:
         return None
-    below = getattr(file, "fileobj", None) or getattr(file, "_fp", None)
+    below, = _list_below(file)
     return below, file.writable(), file.tell(), getattr(file, "myfileobj", None) is below or getattr(
         file, "_closefp", False)
 
@@ -349,9 +356,9 @@ def _leave(*_: Any) -> None:
 
 ROWS: Dict[Any, Calls] = {
     **dict.fromkeys((io.TextIOWrapper, io.BufferedReader, io.BufferedWriter, io.BufferedRandom, io.FileIO),
-                    Calls(_get_file, _put_file, _make_file, _fits_file)),
+                    Calls(_get_file, _put_file, _make_file, _fits_file, _list_below)),
     **dict.fromkeys(("gzip.GzipFile", "bz2.BZ2File", "lzma.LZMAFile"),
-                    Calls(_get_compressed, _put_compressed, _make_compressed, _fits_compressed)),
+                    Calls(_get_compressed, _put_compressed, _make_compressed, _fits_compressed, _list_below)),
     "mmap.mmap": Calls(_get_mapping, _put_mapping, _make_mapping, _fits_mapping),
     "numpy.memmap": Calls(_get_array, _put_array, _make_array,
                           lambda array, state: bool(state[0]) and _locate_array(array) == state[0]),

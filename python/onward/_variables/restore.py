@@ -136,7 +136,8 @@ class Restore(Maker):
     def _load_entry(self, entry: Entry, value: Any, found: Dict[str, Any]) -> None:
         before, entry.is_stale = entry.items, False
         if entry.kind is Kind.CALLS and "state" in found:
-            rules.calls_row(type(value)).put(value, self.value(found["state"]))
+            row = rules.calls_row(type(value))
+            row.put(value, self.value(found["state"], row.parts(value)))
         if entry.kind not in (Kind.OBJECT, Kind.TENSOR) and not (
                 self._is_complete and (entry.kind is Kind.ARRAY or "fields" in found)):
             return

@@ -15,11 +15,13 @@ class Calls(NamedTuple):
     """`make` creates an object for `put`, from the class and the state. None: the object must exist.
 
     `fits` says whether a present object can take the state, which one of another file cannot.
+    `parts` gives the first items of a present object's state, so that a restore does not make them again.
     """
     get: Callable[[Any], Any]
     put: Callable[[Any, Any], Any]
     make: Optional[Callable[[Any, Any], Any]] = None
     fits: Callable[[Any, Any], bool] = lambda _object, _state: True
+    parts: Callable[[Any], Any] = lambda _object: ()
 
 
 class Shell(NamedTuple):

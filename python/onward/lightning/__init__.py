@@ -1,4 +1,4 @@
-"""A strategy for Lightning, for a training that outlives its workers. See doc/users/trainers.md.
+"""A strategy for Lightning, for a training that outlives its workers. See doc/users/reference/trainers.md.
 
     trainer = Trainer(strategy=OnwardStrategy())
 """

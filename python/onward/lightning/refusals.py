@@ -15,7 +15,7 @@ def refuse(found: Dict[str, object], expected: str) -> None:
     for name, is_used in found.items():
         if is_used:
             raise ValueError(f"OnwardStrategy does not support {name}; expected {expected} "
-                             "(doc/users/trainers.md)")
+                             "(doc/users/reference/trainers.md)")
 
 
 def check_trainer(trainer: pl.Trainer, devices: List[torch.device]) -> None:

@@ -20,7 +20,7 @@ def _used_by(method: Any) -> Any:
 
 def _refuse(package: Any, missing: str) -> NoReturn:
     raise RuntimeError(f"{package.__name__} {package.__version__} has no {missing}, which onward needs; "
-                       "expected a release that doc/users/trainers.md names") from None
+                       "expected a release that doc/users/reference/trainers.md names") from None
 
 
 def check(package: Any, roots: Any, table: Mapping[str, str]) -> None:

@@ -11,7 +11,7 @@ from .._values import seeds
 from ..task import Task
 
 ITEMS, GROUPS = 4, 2  # So many items are computed at once, so many times.
-ADVICE = "`onward run --ranks N' cuts no batch (doc/users/trainers.md)"
+ADVICE = "`onward run --ranks N' cuts no batch (doc/users/reference/trainers.md)"
 _SAMPLES = 4096  # of each gradient
 Result = TypeVar("Result")
 Run = Callable[[], Any]  # calls backward() for the whole, or for one part with its weight

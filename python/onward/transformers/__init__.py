@@ -1,4 +1,4 @@
-"""The Trainer of Hugging Face, for a training that outlives its workers. See doc/users/trainers.md.
+"""The Trainer of Hugging Face, for a training that outlives its workers. See doc/users/reference/trainers.md.
 
     from onward.transformers import Trainer
 """

@@ -41,7 +41,7 @@ def _refuse_unsupported(args: Any) -> None:
     for name, is_used in found.items():
         if is_used:
             raise ValueError(f"onward's Trainer does not support {name}; expected a Trainer for one device, "
-                             "and a start by `onward run -n WORKERS' (doc/users/trainers.md)")
+                             "and a start by `onward run -n WORKERS' (doc/users/reference/trainers.md)")
     generated = getattr(args, "generation_batch_size", None)
     if world.size and generated and generated != (args.per_device_train_batch_size * world.size
                                                   * getattr(args, "steps_per_generation", 1)):

@@ -50,5 +50,7 @@ bool doctor_check_spawn(struct doctor *doctor);
 
 /* doctor_hosts.c: the hosts of --hosts, or of the batch job. */
 void doctor_check_hosts(struct doctor *doctor);
+/* doctor_job.c: does nothing outside of a job of Slurm. */
+void doctor_check_job(struct doctor *doctor);
 
 #endif

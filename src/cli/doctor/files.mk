@@ -3,6 +3,7 @@ libcli_la_SOURCES += \
 	src/cli/doctor/doctor.c \
 	src/cli/doctor/doctor.h \
 	src/cli/doctor/doctor_hosts.c \
+	src/cli/doctor/doctor_job.c \
 	src/cli/doctor/doctor_mpi.c \
 	src/cli/doctor/hiding.c \
 	src/cli/doctor/hiding.h \

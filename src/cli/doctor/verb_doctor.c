@@ -312,6 +312,8 @@ static int check_all(struct doctor *doctor)
     check_machine(doctor);
     if (doctor->host_list && has_mpirun)
         doctor_check_hosts(doctor);
+    if (doctor->job_agent && has_mpirun)
+        doctor_check_job(doctor);
     check_rungs(doctor, has_mpirun, spawns);
     hiding_add(&doctor->hiding, HIDDEN_PATH, doctor->base);
     return doctor_report(doctor);

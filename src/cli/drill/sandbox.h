@@ -1,7 +1,7 @@
 /* sandbox.h - scratch copies of the working directory, in which a drill runs a program.
  *
- * A copy has the small files, and links to the large ones. src/files keeps the program from writing
- * through such a link, or anywhere else outside of the sandbox (base/sandbox.h). */
+ * A copy has the small files, and links to the large ones. src/preload/files keeps the program from
+ * writing through such a link, or anywhere else outside of the sandbox (base/sandbox.h). */
 #ifndef CLI_DRILL_SANDBOX_H
 #define CLI_DRILL_SANDBOX_H
 

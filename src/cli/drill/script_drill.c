@@ -18,7 +18,7 @@
 
 #include "base/say.h"
 #include "cli/drill/sandbox_run.h"
-#include "fixed_ranks/protocol.h"
+#include "fixed_ranks/member/protocol.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/script_record.h"
 

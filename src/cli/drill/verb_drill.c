@@ -422,7 +422,7 @@ static int prepare(struct drill_run *run, struct error *error)
         return code;
     /* A restart gives a task with fixed ranks all of them back. */
     run->drill.min_workers =
-        record.min_workers > 0 && !start_is_world(&record) ? record.min_workers : 1;
+        record.min_workers > 0 && !task_record_has_fixed_ranks(&record) ? record.min_workers : 1;
     task_record_clear(&record);
     struct run_members members;
     code = rundir_read_members(run->rundir, &members, error);

@@ -8,7 +8,6 @@
 #include <time.h>
 
 #include "launch/follow/event.h"
-#include "launch/follow/rank_words.h"
 #include "store/rundir/run_file.h"
 
 enum { TEXT_BYTES = 600, RECENT_OUTAGES = 8, RECENT_KILLED = 100 };
@@ -202,22 +201,12 @@ static json_t *moment(int64_t time_ms, int64_t step)
     return json_pack("[I, I]", (json_int_t)time_ms, (json_int_t)step);
 }
 
-/* Returns false if the text at `key` is not for the user of fixed ranks at all. */
-static bool reword(json_t *event, const char *key)
-{
-    char text[2 * TEXT_BYTES];
-    const char *told = event_text(event, "told");
-    if (!*event_text(event, key))
-        return true;
-    enum rank_words_use use = rank_words(*told ? told : event_text(event, key), text, sizeof text);
-    json_object_set_new(event, key, report_text(text, TEXT_BYTES));
-    return use != RANK_WORDS_LOG_ONLY;
-}
-
 static void take(void *context, json_t *event)
 {
     struct report_events *events = context;
-    bool is_shown = !events->has_fixed_ranks || (reword(event, "cause") && reword(event, "text"));
+    bool is_shown = !events->has_fixed_ranks || message_use(event_message(event)) != USE_LOG_ONLY;
+    if (*event_text(event, "told"))
+        json_object_set(event, "cause", json_object_get(event, "told"));
     const char *what = event_text(event, "event");
     int64_t time_ms = report_time_ms(event_text(event, "time")), step = event_number(event, "step");
     if (!strcmp(what, "start"))

@@ -23,9 +23,9 @@ struct report_events {
     int64_t steps_repeated, losses, restarts;
 
     /* The fields below are the state of the reader. */
-    bool has_fixed_ranks; /* The texts get the words of rank_words.h. */
-    json_t *run;          /* the open run, borrowed from runs, or NULL */
-    json_t *outage;       /* the outage that no new lineup has ended yet (borrowed), or NULL */
+    bool has_fixed_ranks;
+    json_t *run;    /* the open run, borrowed from runs, or NULL */
+    json_t *outage; /* the outage that no new lineup has ended yet (borrowed), or NULL */
     int64_t outage_incarnation, outage_epoch;
     int is_planned_restart, is_restart;
     json_t *killed;   /* the newest warnings of processes that were killed */

@@ -221,20 +221,17 @@ static json_t *settings_json(const struct task_record *record)
         record->version);
 }
 
-static json_t *status_json(const struct run_status *status, bool has_fixed_ranks)
+static json_t *status_json(const struct run_status *status)
 {
-    char text[PROGRESS_REASON_BYTES];
-    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:f, s:f, s:f, s:I, s:f, s:o, s:o}", "time_ms",
-                     (json_int_t)report_time_ms(status->time), "step", (json_int_t)status->step,
-                     "step_count", (json_int_t)status->step_count, "workers",
-                     (json_int_t)status->workers, "spares", (json_int_t)status->spares,
-                     "steps_per_s", status->pace.steps_per_s, "eta_s", status->pace.eta_s,
-                     "checkpoint_cost_s", status->interval.cost_s, "checkpoint_step",
-                     (json_int_t)status->checkpoint_step, "checkpoint_interval_s",
-                     status->interval.seconds, "text",
-                     report_text(progress_reason(status->text, status->told, has_fixed_ranks, text),
-                                 WORDS_BYTES),
-                     "metrics", rundir_encode_metrics(status));
+    return json_pack(
+        "{s:I, s:I, s:I, s:I, s:I, s:f, s:f, s:f, s:I, s:f, s:o, s:o}", "time_ms",
+        (json_int_t)report_time_ms(status->time), "step", (json_int_t)status->step, "step_count",
+        (json_int_t)status->step_count, "workers", (json_int_t)status->workers, "spares",
+        (json_int_t)status->spares, "steps_per_s", status->pace.steps_per_s, "eta_s",
+        status->pace.eta_s, "checkpoint_cost_s", status->interval.cost_s, "checkpoint_step",
+        (json_int_t)status->checkpoint_step, "checkpoint_interval_s", status->interval.seconds,
+        "text", report_text(progress_reason(status->text, status->told), WORDS_BYTES), "metrics",
+        rundir_encode_metrics(status));
 }
 
 static json_t *events_json(const struct report_events *events)
@@ -287,14 +284,14 @@ int report_task(const struct rundir *rundir, const struct standing *standing, js
     report_events_read(&events, rundir_path(rundir), has_fixed_ranks);
     report_metrics_read(&curves, &events.clock, rundir_path(rundir),
                         task_kind_of(&record)->trains_model);
-    *task = json_pack(
-        "{s:s, s:s, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "task", record.task, "state",
-        standing->state, "is_running", standing->owned, "has_fixed_ranks", has_fixed_ranks,
-        "settings", settings_json(&record), "status",
-        standing->has_status ? status_json(&standing->status, has_fixed_ranks) : json_null(),
-        "events", events_json(&events), "curves", report_curves_json(&curves), "farm",
-        report_farm(rundir_path(rundir)), "gang_restarts", gang_restarts(rundir_path(rundir)),
-        "suspects", suspects_json(rundir_path(rundir)));
+    *task = json_pack("{s:s, s:s, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "task",
+                      record.task, "state", standing->state, "is_running", standing->owned,
+                      "has_fixed_ranks", has_fixed_ranks, "settings", settings_json(&record),
+                      "status", standing->has_status ? status_json(&standing->status) : json_null(),
+                      "events", events_json(&events), "curves", report_curves_json(&curves), "farm",
+                      report_farm(rundir_path(rundir)), "gang_restarts",
+                      gang_restarts(rundir_path(rundir)), "suspects",
+                      suspects_json(rundir_path(rundir)));
     report_curves_clear(&curves);
     report_events_clear(&events);
     task_record_clear(&record);

@@ -14,10 +14,9 @@
 #include "cli/base/json_output.h"
 #include "cli/start/follower.h"
 #include "cli/start/growing_job.h"
-#include "cli/start/next_job.h"
-#include "cli/start/start.h"
 #include "cli/view/progress.h"
 #include "launch/batch/batch.h"
+#include "launch/job/next_job.h"
 #include "launch/supervise/rehearsal.h"
 #include "launch/task/notify.h"
 #include "store/rundir/health_record.h"
@@ -137,13 +136,12 @@ static bool add_nan(const struct rundir *rundir, struct supervise_result *result
 /* With fixed ranks each failure has had its line, so only a quarantine is repeated. */
 static void tell_suspects(const struct rundir *rundir, bool has_fixed_ranks)
 {
-    char line[HEALTH_LINE_BYTES], text[PROGRESS_REASON_BYTES];
+    char line[HEALTH_LINE_BYTES];
     json_t *suspects = health_record_load(rundir_path(rundir));
     for (size_t i = 0; i < json_array_size(suspects); i++)
         if (!has_fixed_ranks ||
             json_is_true(json_object_get(json_array_get(suspects, i), "quarantined")))
-            say("%s", progress_reason(health_record_describe(json_array_get(suspects, i), line), "",
-                                      has_fixed_ranks, text));
+            say("%s", health_record_describe(json_array_get(suspects, i), line));
     json_decref(suspects);
 }
 
@@ -194,20 +192,18 @@ int ending_report(const struct launch_options *options, struct supervise_result 
         correct_step(rundir, record, &result->status);
     if (options->json)
         return print_result_json(result, task, place);
-    char reason[PROGRESS_REASON_BYTES];
-    struct progress_end end = {
-        .task = task,
-        .state = result->state,
-        .text = progress_reason(result->text, result->told, start_is_world(record), reason),
-        .step = result->status.step,
-        .step_count = result->status.step_count,
-        .unit = is_farm ? "command" : "step",
-        .seconds = result->seconds,
-        .losses = result->status.losses,
-        .restarts = result->restarts,
-        .place = place,
-        .hosts_lost = result->hosts_lost,
-        .has_fixed_ranks = start_is_world(record)};
+    struct progress_end end = {.task = task,
+                               .state = result->state,
+                               .text = progress_reason(result->text, result->told),
+                               .step = result->status.step,
+                               .step_count = result->status.step_count,
+                               .unit = is_farm ? "command" : "step",
+                               .seconds = result->seconds,
+                               .losses = result->status.losses,
+                               .restarts = result->restarts,
+                               .place = place,
+                               .hosts_lost = result->hosts_lost,
+                               .has_fixed_ranks = task_record_has_fixed_ranks(record)};
     progress_end_line(&end, text, sizeof text);
     size_t plain_length = strlen(text);
     if (*result->memory_kill && !strcmp(result->state, "failed"))
@@ -233,26 +229,21 @@ int ending_report(const struct launch_options *options, struct supervise_result 
     return options->quiet ? finish_output(0) : print_line(record, text, 0);
 }
 
-void ending_notify(struct notify *notify, const struct supervise_result *result,
-                   const struct task_record *record, int exit_code)
+void ending_notify(struct notify *notify, const struct supervise_result *result, int exit_code)
 {
-    char text[PROGRESS_REASON_BYTES];
-    const char *reason = progress_reason(result->text, result->told, start_is_world(record), text);
+    const char *reason = progress_reason(result->text, result->told);
     notify_tell(notify, &(struct notification){.event = result->state,
                                                .text = *reason ? reason : result->state,
                                                .step = result->status.step,
                                                .exit_code = exit_code});
 }
 
-int ending_refuse(const struct error *error, const struct task_record *record,
-                  struct notify *notify)
+int ending_refuse(const struct error *error, struct notify *notify)
 {
-    char text[PROGRESS_REASON_BYTES];
-    const char *reason = progress_reason(error->text, "", start_is_world(record), text);
     int exit_code = onward_exit_code(error->code);
-    say("%s", reason);
-    notify_tell(notify,
-                &(struct notification){.event = "failed", .text = reason, .exit_code = exit_code});
+    say("%s", error->text);
+    notify_tell(notify, &(struct notification){
+                            .event = "failed", .text = error->text, .exit_code = exit_code});
     return exit_code;
 }
 

@@ -14,10 +14,8 @@ int ending_report(const struct launch_options *options, struct supervise_result 
 
 /* ending_notify reports the end of the task to the --notify command. ending_refuse is for a task
  * that could not start: it prints the error, notifies, and returns the exit status. */
-void ending_notify(struct notify *notify, const struct supervise_result *result,
-                   const struct task_record *record, int exit_code);
-int ending_refuse(const struct error *error, const struct task_record *record,
-                  struct notify *notify);
+void ending_notify(struct notify *notify, const struct supervise_result *result, int exit_code);
+int ending_refuse(const struct error *error, struct notify *notify);
 
 /* Prints a line for each fault of --inject that has not happened since the given incarnation. */
 void ending_tell_faults(const struct launch_options *options, const struct rundir *rundir,

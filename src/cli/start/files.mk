@@ -12,18 +12,8 @@ libcli_la_SOURCES += \
 	src/cli/start/successor.h \
 	src/cli/start/gang_hosts.c \
 	src/cli/start/gang_hosts.h \
-	src/cli/start/job_line.c \
-	src/cli/start/job_line.h \
-	src/cli/start/job_outputs.c \
-	src/cli/start/job_outputs.h \
-	src/cli/start/line_entry.c \
-	src/cli/start/line_entry.h \
-	src/cli/start/next_job.c \
-	src/cli/start/next_job.h \
 	src/cli/start/plain_run.c \
 	src/cli/start/plain_run.h \
-	src/cli/start/same_inputs.c \
-	src/cli/start/same_inputs.h \
 	src/cli/start/script_start.c \
 	src/cli/start/script_start.h \
 	src/cli/start/settings.c \

@@ -152,7 +152,6 @@ static void ask_to_stop(struct rundir *rundir)
 /* Returns the exit status. A task of an earlier release has only the status to tell it. */
 static int conclude(const struct rundir *rundir, struct follower_settings settings)
 {
-    char text[PROGRESS_REASON_BYTES];
     struct run_status status;
     int exit_code = read_exit(rundir, "exit_code");
     bool has_ended =
@@ -166,8 +165,7 @@ static int conclude(const struct rundir *rundir, struct follower_settings settin
             rundir_path(rundir));
     else if (!settings.is_silent && (exit_code != 0 || !settings.is_quiet))
         say("task %s: %s at step %" PRId64 "%s%s", status.task, status.state, status.step,
-            *status.text ? ": " : "",
-            progress_reason(status.text, status.told, rundir_has_fixed_ranks(rundir), text));
+            *status.text ? ": " : "", progress_reason(status.text, status.told));
     return exit_code;
 }
 

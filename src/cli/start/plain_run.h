@@ -5,7 +5,7 @@
 #ifndef LAUNCH_PLAIN_RUN_H
 #define LAUNCH_PLAIN_RUN_H
 
-#include "cli/start/job_line.h"
+#include "launch/job/job_line.h"
 
 /* Notes all that the command would inherit. Call this before onward changes any of that. */
 void plain_run_prepare(void);

@@ -5,14 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fixed_ranks/protocol.h"
+#include "fixed_ranks/member/protocol.h"
 #include "launch/programs/find.h"
 #include "launch/programs/python_use.h"
-
-bool script_start_has_job_step(const struct task_record *record)
-{
-    return task_kind_of(record)->saves_ranks && task_record_option(record, JOB_STEP_OPTION);
-}
 
 /* Returns the index of the command among the arguments, or their count. */
 static uint32_t find_command(const struct task_record *record)
@@ -27,7 +22,7 @@ const char *script_start_python(const struct task_record *record)
 {
     uint32_t at = find_command(record);
     bool has_form = at + 2 < record->argument_count && !strcmp(record->arguments[at + 1], "-u") &&
-                    !script_start_has_job_step(record);
+                    !task_record_has_job_step(record);
     return has_form && strstr(record->arguments[at], "python") ? record->arguments[at] : NULL;
 }
 
@@ -71,7 +66,7 @@ int script_start_prepare(struct script_start *start, const struct task_record *r
     unsetenv(JOB_STEP_NUMBER_VARIABLE);
     if (is_script)
         setenv(SCRIPT_WAIT_VARIABLE, wait_s, 1);
-    if (!python && !script_start_has_job_step(record))
+    if (!python && !task_record_has_job_step(record))
         return ONWARD_OK;
     int code = python_find_entry(start->entry, sizeof start->entry, error);
     if (code == ONWARD_OK)

@@ -17,10 +17,8 @@ struct script_start {
  */
 const char *script_start_python(const struct task_record *record);
 
-/* Returns whether the site's launcher starts the task's ranks. */
-bool script_start_has_job_step(const struct task_record *record);
-
-/* Sets or clears the variables of fixed_ranks/protocol.h. The record and `run` are borrowed. */
+/* Sets or clears the variables of fixed_ranks/member/protocol.h. The record and `run` are borrowed.
+ */
 int script_start_prepare(struct script_start *start, const struct task_record *record,
                          const char *run, bool is_resumed, struct error *error);
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/shield.h"
-#include "cli/start/start.h"
+#include "base/spawned.h"
 #include "launch/batch/batch.h"
 #include "launch/programs/find.h"
 #include "launch/programs/library_use.h"
@@ -83,7 +83,7 @@ static void export_text(const char *name, const char *text)
 static bool needs_shield(const struct task_record *record)
 {
     char path[PATH_MAX];
-    if (start_is_world(record))
+    if (task_record_has_fixed_ranks(record))
         return true;
     return batch_now() && task_kind_of(record)->links_library && record->argument_count > 0 &&
            find_program(record->arguments[0], path, sizeof path, NULL) == ONWARD_OK &&
@@ -96,7 +96,7 @@ void settings_export(const struct launch_options *options, const char *base,
     export_text("ONWARD_TASK", record->task);
     export_text("ONWARD_DIR", base);
     launch_options_export(options, record);
-    export_number("ONWARD_FIXED_RANKS", record->workers, start_is_world(record));
+    export_number("ONWARD_FIXED_RANKS", record->workers, task_record_has_fixed_ranks(record));
     export_number(SHIELD_VARIABLE, 1, needs_shield(record));
     export_text("ONWARD_INJECTED", NULL);
     export_text("ONWARD_HOSTS", NULL);
@@ -108,8 +108,9 @@ void settings_export(const struct launch_options *options, const char *base,
     farm_environment_export(task_kind_of(record)->starts_commands);
 }
 
-void settings_export_spawns(bool can_spawn)
+void settings_export_spawns(bool can_spawn, bool reaches_hosts)
 {
+    export_number(REMOTE_SPAWNS_VARIABLE, 1, can_spawn && reaches_hosts);
     export_number("ONWARD_NO_SPAWN", 1, !can_spawn);
 }
 

@@ -1,7 +1,6 @@
 /* start.c - finds the programs, claims the run directory and exports the settings. It then
  * supervises the task and reports the result. */
 #include "cli/start/start.h"
-#include "cli/base/options.h"
 
 #include <limits.h>
 #include <math.h>
@@ -10,15 +9,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/guess.h"
 #include "base/say.h"
+#include "cli/base/options.h"
 #include "cli/start/detach.h"
 #include "cli/start/ending.h"
 #include "cli/start/gang_hosts.h"
 #include "cli/start/growing_job.h"
-#include "cli/start/job_outputs.h"
-#include "cli/start/next_job.h"
 #include "cli/start/plain_run.h"
-#include "cli/start/same_inputs.h"
 #include "cli/start/script_start.h"
 #include "cli/start/settings.h"
 #include "cli/start/start_line.h"
@@ -29,10 +27,14 @@
 #include "host/session.h"
 #include "host/setup/core_sets.h"
 #include "launch/batch/batch.h"
+#include "launch/follow/guesses.h"
 #include "launch/hosts/allot.h"
 #include "launch/hosts/link.h"
 #include "launch/hosts/mpi_probe.h"
 #include "launch/hosts/network.h"
+#include "launch/job/job_outputs.h"
+#include "launch/job/next_job.h"
+#include "launch/job/same_inputs.h"
 #include "launch/job_step/step_environment.h"
 #include "launch/plain/plain.h"
 #include "launch/programs/find.h"
@@ -88,22 +90,17 @@ static int refuse_task(const struct launch_options *options, struct start_paths 
     return is_input ? say_error(error) : blame_site(paths, error);
 }
 
-bool start_is_world(const struct task_record *record)
-{
-    return record->recovery && !strcmp(record->recovery, "world");
-}
-
 /* Refuses options that differ from the fixed ranks. A task that has run has recorded its ranks as
  * its subtasks. */
 static int fix_ranks(const struct launch_options *options, struct task_record *record,
                      struct error *error)
 {
-    if (!start_is_world(record))
+    if (!task_record_has_fixed_ranks(record))
         return ONWARD_OK;
     if (!task_kind_of(record)->links_library && !task_kind_of(record)->saves_ranks)
         return error_set(error, ONWARD_ERR_INPUT,
                          "--recovery world: expected a program with onward_world.h");
-    if (script_start_has_job_step(record)) /* The step shows its ranks (launch/job_step). */
+    if (task_record_has_job_step(record)) /* The step shows its ranks (launch/job_step). */
         return ONWARD_OK;
     uint32_t ranks = record->subtask_count ? record->subtask_count : record->workers;
     const uint32_t given[] = {options->workers, options->min_workers, options->max_workers};
@@ -173,7 +170,7 @@ static int open_allotment(const struct launch_options *options, const struct tas
         .most_members =
             (record->max_workers ? record->max_workers : LAUNCH_MAX_WORKERS) + record->spares,
         .min_workers = record->min_workers,
-        .may_oversubscribe = start_is_world(record),
+        .may_oversubscribe = task_record_has_fixed_ranks(record),
         .core_count = core_sets_count_cores(),
         .detect_s = options->supervise.detect_s,
     };
@@ -191,13 +188,13 @@ static void describe(const struct task_record *record, const struct rundir *rund
                      const struct command_settings *command, char *line, size_t line_bytes)
 {
     char devices[256];
-    if (script_start_has_job_step(record)) {
+    if (task_record_has_job_step(record)) {
         snprintf(line, line_bytes, "task %s in %s", record->task, rundir_path(rundir));
         return;
     }
     int used =
         snprintf(line, line_bytes, "task %s in %s, %u %s%s", record->task, rundir_path(rundir),
-                 record->workers, start_is_world(record) ? "rank" : "worker",
+                 record->workers, task_record_has_fixed_ranks(record) ? "rank" : "worker",
                  record->workers == 1 ? "" : "s");
     if (!*record->hosts || command->is_plain || used < 0 || (size_t)used >= line_bytes)
         return;
@@ -209,6 +206,21 @@ static void describe(const struct task_record *record, const struct rundir *rund
 static const char *or_empty(const char *text)
 {
     return text ? text : "";
+}
+
+static void open_viewer(struct task_viewer *viewer, const struct launch_options *options,
+                        const struct task_record *record)
+{
+    task_viewer_init(viewer, options->quiet);
+    viewer->look = options->hooks.look;
+    viewer->look_context = options->hooks.look_context;
+    viewer->has_ranks = task_kind_of(record)->has_ranks;
+    viewer->counts_seconds = task_kind_of(record)->counts_seconds;
+    viewer->keeps_stdout = options->json;
+    if (task_kind_of(record)->has_user_program)
+        viewer->viewer.bytes = task_viewer_show_bytes;
+    if (task_record_has_fixed_ranks(record))
+        task_viewer_tell_ranks(viewer, task_record_has_job_step(record));
 }
 
 static int supervise_claimed(const struct launch_options *options, struct rundir *rundir,
@@ -230,17 +242,10 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.incarnation = incarnation;
     settings.viewer = &viewer.viewer;
     settings.notify = notify;
-    task_viewer_init(&viewer, options->quiet);
-    viewer.look = options->hooks.look;
-    viewer.look_context = options->hooks.look_context;
-    viewer.has_ranks = task_kind_of(record)->has_ranks;
-    viewer.counts_seconds = task_kind_of(record)->counts_seconds;
-    viewer.keeps_stdout = options->json;
-    if (task_kind_of(record)->has_user_program)
-        viewer.viewer.bytes = task_viewer_show_bytes;
-    settings.has_fixed_ranks = start_is_world(record);
-    if (settings.has_fixed_ranks)
-        task_viewer_tell_ranks(&viewer, script_start_has_job_step(record));
+    settings.inputs = paths->same.inputs;
+    settings.keeps_first_versions = paths->same.keeps_first_versions;
+    settings.has_fixed_ranks = task_record_has_fixed_ranks(record);
+    open_viewer(&viewer, options, record);
     supervise_defaults(&settings);
     settings.waits_for_members = viewer.has_ranks;
     settings.wait_s = record->lost_hosts.wait_s;
@@ -271,14 +276,15 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
         notify_hand_over(notify);
         return ending_follow(options, &paths->succession, rundir, &result);
     }
+    guesses_log(rundir, result.status.step);
     memcpy(paths->obstacle, result.obstacle, sizeof result.obstacle);
     if (*paths->obstacle)
         return EXIT_FAILURE;
     if (code != ONWARD_OK)
         return ending_leave_job(options, &paths->succession, rundir, NULL,
-                                ending_refuse(error, record, notify));
+                                ending_refuse(error, notify));
     int exit_code = ending_report(options, &result, rundir, record);
-    ending_notify(notify, &result, record, exit_code);
+    ending_notify(notify, &result, exit_code);
     ending_tell_faults(options, rundir, incarnation, &result);
     return ending_leave_job(options, &paths->succession, rundir, &result, exit_code);
 }
@@ -319,14 +325,15 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
         return refuse_task(options, paths, &error);
     if (is_successor)
         same_inputs_recall(&paths->same, options, record, rundir);
-    allotment->versions = paths->same.versions;
+    guess_set_run(rundir_path(rundir));
     drop_stale_requests(rundir, is_successor);
     rundir_admit_colleagues(rundir);
     batch_record_task(rundir);
     if (options->step_count >= 0 &&
         rundir_update_task(rundir, record->subtask_count, record->step_count, &error) != ONWARD_OK)
         return say_error(&error);
-    settings_export_spawns(mpi_probe_allows_spawns(&allotment->command));
+    settings_export_spawns(mpi_probe_allows_spawns(&allotment->command),
+                           command_may_outlive_hosts(&allotment->command));
     settings_export(options, base, record);
     if (script_start_prepare(&paths->script, record, rundir_path(rundir), paths->again, &error) !=
             ONWARD_OK ||
@@ -352,7 +359,7 @@ static int open_task(const struct launch_options *options, struct task_record *r
     if (paths->succession.won.term > 0) { /* The programs have read their inputs long ago. */
         code = successor_open_task(&paths->succession, base, record->task, rundir, error);
         return code == ONWARD_OK
-                   ? job_outputs_open(options, record, paths->job_line, *rundir, true, error)
+                   ? job_outputs_open(options, record, paths->job_line, *rundir, true, true, error)
                    : code;
     }
     successor_await_save(base, record->task);
@@ -369,7 +376,8 @@ static int open_task(const struct launch_options *options, struct task_record *r
     code = rundir_open_owned(base, record->task, again ? NULL : &kept, rundir, error);
     texts_clear(&kept.options);
     if (code == ONWARD_OK)
-        code = job_outputs_open(options, record, paths->job_line, *rundir, false, error);
+        code = job_outputs_open(options, record, paths->job_line, *rundir, false,
+                                paths->same.keeps_first_versions, error);
     if (code == ONWARD_OK && paths->job_line->book.continues) /* Named outputs may be back. */
         same_inputs_renew(&paths->same, options, record, again);
     if (code == ONWARD_OK)
@@ -505,8 +513,8 @@ static int choose_mpirun(const struct launch_options *options, const struct task
     paths->command = (struct command_settings){
         .is_root = geteuid() == 0,
         .is_plain = is_plain,
-        .restarts =
-            start_is_world(record) || (record->recovery && !strcmp(record->recovery, "restart")),
+        .restarts = task_record_has_fixed_ranks(record) ||
+                    (record->recovery && !strcmp(record->recovery, "restart")),
         .in_allocation = batch_now() != NULL};
     int code =
         mpirun_choose(&paths->mpirun, is_plain ? MPIRUN_FOR_USERS_PROGRAM : MPIRUN_FOR_MEMBERS,
@@ -590,6 +598,11 @@ int start_task(const struct launch_options *options, struct task_record *record,
         say("--detach: a farm prints the output of its commands: expected nohup in its place");
         return EXIT_USAGE;
     }
+    if (guess_find_unknown()) {
+        say("%s: %.*s: expected names from the manual's table of guesses", GUESS_VARIABLE,
+            (int)strcspn(guess_find_unknown(), ","), guess_find_unknown());
+        return EXIT_USAGE;
+    }
     int exit_code;
     if (options->supervise.job.nodes.most > 0 && !getenv(SUCCESSOR_VARIABLE) &&
         !growing_job_leads(options, record, &exit_code))
@@ -600,7 +613,9 @@ int start_task(const struct launch_options *options, struct task_record *record,
     struct task_record placed = *record;
     paths.same.has_same_words = line->has_same_words;
     paths.same.is_passed_over = line->is_passed_over;
-    if (script_start_has_job_step(record) && !getenv(SUCCESSOR_VARIABLE) &&
+    paths.same.is_requeued = line->is_requeued;
+    paths.same.refuses_made_inputs = line->has_equals;
+    if (task_record_has_job_step(record) && !getenv(SUCCESSOR_VARIABLE) &&
         step_environment_keep(&error) != ONWARD_OK)
         return say_error(&error);
     paths.may_run_plainly =

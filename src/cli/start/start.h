@@ -10,10 +10,6 @@
  * ends. The record's strings are borrowed. Set `again` for a resume, which never creates a task. */
 int start_task(const struct launch_options *options, struct task_record *record, bool again);
 
-/* Returns whether the program uses libonward-world: it has a fixed number of ranks, which all
- * restart after a loss. */
-bool start_is_world(const struct task_record *record);
-
 /* Opens the hosts that the record names, or else this machine alone. keeper is the path of
  * onward-keeper. The strings are borrowed. */
 int start_open_places(struct places *places, const struct task_record *record, const char *base,

@@ -183,8 +183,7 @@ int start_line_keep_input(const struct mpirun_line *line, const struct task_reco
     unsetenv(INPUT_VARIABLE); /* An enclosing task may have set both. */
     unsetenv(INPUT_RANK_VARIABLE);
     if (!task_kind_of(record)->has_user_program || !strcmp(reader, "none") ||
-        (script_start_has_job_step(record) &&
-         source > SOURCE_DATA)) /* The step reads a terminal. */
+        (task_record_has_job_step(record) && source > SOURCE_DATA)) /* The step reads a terminal. */
         return ONWARD_OK;
     int code = file_join(path, sizeof path, rundir_path(rundir), "stdin", error);
     if (code != ONWARD_OK)

@@ -57,11 +57,10 @@ static void draw_progress(const struct task_view *view, struct screen *screen, i
 static void draw_workers(const struct task_view *view, struct screen *screen, int row)
 {
     const struct run_status *status = &view->standing.status;
-    char text[PROGRESS_LINE_BYTES], reason[PROGRESS_REASON_BYTES];
+    char text[PROGRESS_LINE_BYTES];
     struct words words = words_start(text, sizeof text);
     if (!view->standing.owned && status->text[0])
-        words_add(&words, "%s",
-                  progress_reason(status->text, status->told, view->has_fixed_ranks, reason));
+        words_add(&words, "%s", progress_reason(status->text, status->told));
     else if (view->standing.owned)
         words_add(&words, "%u %s%s", status->workers, view->has_fixed_ranks ? "rank" : "worker",
                   status->workers == 1 ? "" : "s");

@@ -41,7 +41,7 @@ static void find_hydra(const char *word, char hydra[PATH_MAX])
     char program[PATH_MAX];
     *hydra = '\0';
     if (find_program(word, program, sizeof program, NULL) == ONWARD_OK)
-        library_visit(program, NULL, find_near_library, hydra);
+        library_visit(program, find_near_library, hydra);
     if (!*hydra && find_program(HYDRA, hydra, PATH_MAX, NULL) != ONWARD_OK)
         options_refuse("%s is built with MPICH or a descendant of it: expected " HYDRA
                        " in PATH, or `onward srun' in the place of `onward mpirun'",

@@ -28,7 +28,7 @@ void new_task_name(const char *program, char *task, size_t task_bytes)
     localtime_r(&now, &parts);
     strftime(moment, sizeof moment, "%Y%m%d-%H%M%S", &parts);
     const char *job = batch_job();
-    if (job) /* cli/start/job_line.h tells the lines of one job apart. */
+    if (job) /* launch/job/job_line.h tells the lines of one job apart. */
         snprintf(task, task_bytes, "%s-%s", name, job);
     else
         snprintf(task, task_bytes, "%s-%s-%ld", name, moment, (long)getpid());

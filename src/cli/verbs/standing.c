@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/say.h"
+#include "launch/batch/batch.h"
 #include "store/copies/saved.h"
 #include "store/io/file.h"
 
@@ -72,6 +73,10 @@ void standing_measure(const struct rundir *rundir, struct standing *standing)
 {
     struct task_record record = {.task = NULL};
     uint64_t run;
+    bool is_waiting =
+        !strcmp(standing->state, "stopped") || !strcmp(standing->state, "interrupted");
+    if (!is_waiting || !batch_has_left_task(rundir, standing->left_by, sizeof standing->left_by))
+        standing->left_by[0] = '\0';
     standing->disk_bytes = file_tree_bytes(rundir_path(rundir));
     if (rundir_read_task(rundir, &record, NULL) == ONWARD_OK &&
         rundir_number(rundir, &run, NULL) == ONWARD_OK && record.copies.directory)

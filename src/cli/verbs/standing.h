@@ -12,7 +12,8 @@ struct standing {
     bool has_status;
     struct run_status status;
     struct run_completion completion;
-    uint64_t disk_bytes, memory_bytes; /* standing_measure fills these in. */
+    uint64_t disk_bytes, memory_bytes; /* standing_measure fills these in, and the next. */
+    char left_by[64]; /* the job that has ended without this unfinished task, or "" */
     /* One of starting, complete, stopped, failed, or the state in a running task's status.json. A
      * task that died without recording its end is "interrupted". */
     char state[16];
@@ -26,7 +27,8 @@ int standing_read(const struct rundir *rundir, struct standing *standing, struct
 /* Does both standing_open and standing_read. The caller closes *rundir, also after a failure. */
 int standing_look(const struct task_options *options, struct rundir **rundir,
                   struct standing *standing, struct error *error);
-/* Measures the size of the run directory and of this host's copies, by visiting every file. */
+/* Measures the size of the run directory and of this host's copies, by visiting every file. It also
+ * asks the batch system for the job of a stopped task. */
 void standing_measure(const struct rundir *rundir, struct standing *standing);
 
 #endif

@@ -7,9 +7,9 @@
 #include "base/say.h"
 #include "cli/farm/farm_conclude.h"
 #include "cli/farm/farm_options.h"
-#include "cli/start/job_line.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
+#include "launch/job/job_line.h"
 
 static int publish(void *farm_options, const char *run, struct error *error)
 {

@@ -13,12 +13,12 @@
 
 #include "base/say.h"
 #include "cli/base/options.h"
-#include "cli/start/job_outputs.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/verb.h"
 #include "cli/view/progress.h"
 #include "host/segments.h"
 #include "host/session.h"
+#include "launch/job/job_outputs.h"
 #include "launch/outputs/line_files.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/copies/local_strays.h"

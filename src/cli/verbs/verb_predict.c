@@ -13,10 +13,10 @@
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/options/launch_options.h"
-#include "cli/start/job_line.h"
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
+#include "launch/job/job_line.h"
 #include "launch/programs/find.h"
 #include "store/io/file.h"
 

@@ -144,13 +144,12 @@ static void print_running(const struct run_status *status, bool has_fixed_ranks)
     }
 }
 
-static void print_suspects(const struct rundir *rundir, bool has_fixed_ranks)
+static void print_suspects(const struct rundir *rundir)
 {
-    char line[HEALTH_LINE_BYTES], text[PROGRESS_REASON_BYTES];
+    char line[HEALTH_LINE_BYTES];
     json_t *suspects = health_record_load(rundir_path(rundir));
     for (size_t i = 0; i < json_array_size(suspects); i++)
-        row("health", progress_reason(health_record_describe(json_array_get(suspects, i), line), "",
-                                      has_fixed_ranks, text));
+        row("health", health_record_describe(json_array_get(suspects, i), line));
     json_decref(suspects);
 }
 
@@ -166,10 +165,14 @@ static int print_table(const struct rundir *rundir, const char *task,
                        const struct standing *standing)
 {
     const struct run_status *status = &standing->status;
-    char disk[PROGRESS_SIZE_BYTES], memory[PROGRESS_SIZE_BYTES], text[PROGRESS_REASON_BYTES];
+    char disk[PROGRESS_SIZE_BYTES], memory[PROGRESS_SIZE_BYTES];
     bool has_fixed_ranks = rundir_has_fixed_ranks(rundir);
     row("task", task);
     row("state", standing->state);
+    if (*standing->left_by)
+        printf("%-12s job %s has ended, and this task is unfinished: `onward resume %s' goes on "
+               "with it\n",
+               "left behind", standing->left_by, task);
     row("directory", rundir_path(rundir));
     printf("%-12s %s, and %s of copies in the memory of this host\n", "takes",
            progress_bytes(standing->disk_bytes, disk),
@@ -190,11 +193,11 @@ static int print_table(const struct rundir *rundir, const char *task,
         print_metrics(status);
         if (standing->owned)
             print_running(status, has_fixed_ranks);
-        print_suspects(rundir, has_fixed_ranks);
+        print_suspects(rundir);
         print_unsaved(rundir);
         row("updated", status->time);
         if (status->text[0])
-            row("text", progress_reason(status->text, status->told, has_fixed_ranks, text));
+            row("text", progress_reason(status->text, status->told));
     }
     return finish_output(0);
 }
@@ -222,6 +225,8 @@ static json_t *standing_json(const struct rundir *rundir, const char *task,
                   "memory_bytes", (json_int_t)standing->memory_bytes);
     if (root && standing->has_status)
         add_status(root, &standing->status);
+    if (*standing->left_by)
+        json_object_set_new(root, "left_by_job", json_string(standing->left_by));
     json_object_set_new(root, "suspects", health_record_load(rundir_path(rundir)));
     json_object_set_new(root, "unsaved", script_record_unsaved(rundir_path(rundir)));
     return root;
@@ -287,9 +292,10 @@ static void print_line(const char *name, const struct standing *standing)
         if (status->step_count > 0)
             snprintf(step_count, sizeof step_count, "%lld", (long long)status->step_count);
     }
-    printf("%-36s %-12s %10s %10s %8u %7s %7s\n", name, standing->state, step, step_count,
+    printf("%-36s %-12s %10s %10s %8u %7s %7s%s%s\n", name, standing->state, step, step_count,
            standing->owned ? status->workers : 0, progress_bytes(standing->disk_bytes, disk),
-           progress_bytes(standing->memory_bytes, memory));
+           progress_bytes(standing->memory_bytes, memory),
+           *standing->left_by ? "  left behind by job " : "", standing->left_by);
 }
 
 /* Prints the task's line, or with --json appends the task to `list`. Other directories are

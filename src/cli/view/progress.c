@@ -7,7 +7,6 @@
 
 #include "base/words.h"
 #include "launch/follow/event.h"
-#include "launch/follow/rank_words.h"
 
 enum { TELL_STATE_BYTES = 1000000000, SLOW_SHOWN = 3 };
 
@@ -286,12 +285,9 @@ bool progress_event(struct progress_events *events, const json_t *event, char *t
     return words.used > 0;
 }
 
-const char *progress_reason(const char *reason, const char *told, bool has_fixed_ranks,
-                            char text[PROGRESS_REASON_BYTES])
+const char *progress_reason(const char *reason, const char *told)
 {
-    if (has_fixed_ranks)
-        rank_words(*told ? told : reason, text, PROGRESS_REASON_BYTES);
-    return has_fixed_ranks ? text : reason;
+    return *told ? told : reason;
 }
 
 static void add_steps(struct words *words, const struct progress_end *end)

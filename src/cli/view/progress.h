@@ -5,7 +5,7 @@
 
 #include "store/rundir/rundir.h"
 
-enum { PROGRESS_LINE_BYTES = 512, PROGRESS_SIZE_BYTES = 16, PROGRESS_REASON_BYTES = 1024 };
+enum { PROGRESS_LINE_BYTES = 512, PROGRESS_SIZE_BYTES = 16 };
 
 /* "0.02 s", "41 s", "3 min 5 s", "2 h 4 min" */
 void progress_duration(double seconds, char *text, size_t text_bytes);
@@ -31,10 +31,8 @@ struct progress_events {
 bool progress_event(struct progress_events *events, const json_t *event, char *text,
                     size_t text_bytes);
 
-/* Returns `reason` as a user is to read it. The user of fixed ranks gets `told` unless that is "",
- * and gets it in `text`. */
-const char *progress_reason(const char *reason, const char *told, bool has_fixed_ranks,
-                            char text[PROGRESS_REASON_BYTES]);
+/* Returns `told`, which only a task with fixed ranks has, or else `reason`. */
+const char *progress_reason(const char *reason, const char *told);
 
 /* "task t complete after 600 steps, 41 s, 1 member lost: /runs/t/result.h5" */
 struct progress_end {

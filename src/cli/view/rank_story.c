@@ -7,7 +7,6 @@
 #include "base/words.h"
 #include "cli/view/progress.h"
 #include "launch/follow/event.h"
-#include "launch/follow/rank_words.h"
 
 enum { DURATION_BYTES = 32 };
 
@@ -82,9 +81,7 @@ static void note_step(struct rank_story *story, int64_t step, double now_s)
 
 static void note_relaunch(struct rank_story *story, const json_t *event, double now_s)
 {
-    char cause[FAILURE_BYTES];
-    const char *told = event_text(event, "told");
-    rank_words(event_text(event, "cause"), cause, sizeof cause);
+    const char *told = event_text(event, "told"), *cause = event_text(event, "cause");
     note_step(story, event_number(event, "step"), now_s);
     story->lone_remark[0] = '\0';
     if (is_true(event, "own")) {
@@ -151,22 +148,17 @@ static void add_remark(struct rank_story *story, const char *text)
         words_add(&words, "; %s", text);
 }
 
-static void tell_text(struct rank_story *story, const char *text, bool is_warning)
+static void tell_text(struct rank_story *story, const char *prefix, const char *text,
+                      enum message_use use)
 {
-    static const char own[] = "onward: ";
-    char reworded[RANK_STORY_LINE_BYTES];
-    enum rank_words_use use = rank_words(text, reworded, sizeof reworded);
-    const char *bare = reworded + (begins_with(reworded, own) ? strlen(own) : 0);
-    if (use == RANK_WORDS_WAIT)
+    if (use == USE_WAIT)
         tell_failure(story, NULL);
-    if (use == RANK_WORDS_REMARK && story->phase == RANK_STORY_UNTOLD)
-        add_remark(story, bare);
-    else if (use == RANK_WORDS_REMARK)
-        tell_lone_remark(story, own, bare);
-    else if (use == RANK_WORDS_NEWS)
-        tell(story, true, "%s%s", own, bare);
-    else if (use != RANK_WORDS_LOG_ONLY)
-        tell(story, true, "%s%s", is_warning ? "warning: " : "", reworded);
+    if (use == USE_REMARK && story->phase == RANK_STORY_UNTOLD)
+        add_remark(story, text);
+    else if (use == USE_REMARK)
+        tell_lone_remark(story, "onward: ", text);
+    else if (use != USE_LOG_ONLY)
+        tell(story, true, "%s%s", use == USE_NEWS ? "onward: " : prefix, text);
 }
 
 /* A kill by the launcher, and a hang of all ranks, are causes of a restart. They have an end, and
@@ -175,18 +167,17 @@ static void note_warning(struct rank_story *story, const json_t *event)
 {
     story->is_late |= is_true(event, "late");
     if (!is_true(event, "late") && !json_object_get(event, "end"))
-        tell_text(story, event_text(event, "text"), true);
+        tell_text(story, "warning: ", event_text(event, "text"), message_use(event_message(event)));
 }
 
 /* The requests that onward makes by itself show in the line of their restart. */
 static void tell_request(const struct rank_story *story, const json_t *event)
 {
-    char text[PROGRESS_LINE_BYTES], reworded[PROGRESS_LINE_BYTES];
+    char text[PROGRESS_LINE_BYTES];
     if (begins_with(event_text(event, "by"), "onward, ") ||
         !progress_event(&(struct progress_events){.restart_s = 0}, event, text, sizeof text))
         return;
-    rank_words(text, reworded, sizeof reworded);
-    tell(story, false, "onward: %s", reworded);
+    tell(story, false, "onward: %s", text);
 }
 
 void rank_story_event(struct rank_story *story, const json_t *event, double now_s)
@@ -217,11 +208,9 @@ void rank_story_status(struct rank_story *story, const struct run_status *status
         note_step(story, status->step, now_s);
 }
 
-void rank_story_line(struct rank_story *story, const char *text)
+void rank_story_line(struct rank_story *story, const char *text, enum message_use use)
 {
-    static const char warning[] = "warning: ";
-    bool is_warning = begins_with(text, warning);
-    tell_text(story, text + (is_warning ? strlen(warning) : 0), is_warning);
+    tell_text(story, "", text, use);
 }
 
 void rank_story_look(struct rank_story *story, double now_s)

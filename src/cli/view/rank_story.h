@@ -7,6 +7,7 @@
 #ifndef CLI_RANK_STORY_H
 #define CLI_RANK_STORY_H
 
+#include "base/message.h"
 #include "launch/follow/failure.h"
 #include "store/rundir/rundir.h"
 
@@ -44,7 +45,7 @@ void rank_story_event(struct rank_story *story, const json_t *event, double now_
 void rank_story_past_event(struct rank_story *story, const json_t *event);
 void rank_story_status(struct rank_story *story, const struct run_status *status, double now_s);
 /* Takes a line of the launcher's own, which is not in the log. */
-void rank_story_line(struct rank_story *story, const char *text);
+void rank_story_line(struct rank_story *story, const char *text, enum message_use use);
 /* Call this several times a second. */
 void rank_story_look(struct rank_story *story, double now_s);
 /* Tells a failure from which the task has not come back. */

@@ -7,11 +7,9 @@
 
 #include "apps/gang/gang_streams.h"
 #include "base/clock.h"
-#include "base/match.h"
 #include "launch/detect/stacks.h"
 #include "launch/follow/event.h"
 #include "launch/follow/output.h"
-#include "launch/follow/rank_words.h"
 
 static void show_stacks(struct task_viewer *viewer, const json_t *groups)
 {
@@ -52,11 +50,11 @@ static void show_status(void *context, const struct run_status *status)
     display_status(&viewer->display, text);
 }
 
-static void show_warning(void *context, const char *text)
+static void show_warning(void *context, const char *text, enum message_use use)
 {
     struct task_viewer *viewer = context;
     if (viewer->story.tell)
-        rank_story_line(&viewer->story, text);
+        rank_story_line(&viewer->story, text, use);
     else
         display_warning(&viewer->display, text);
 }
@@ -79,12 +77,6 @@ static void show_ranks(struct task_viewer *viewer, int fd, const char *text, siz
 static void show_output(void *context, int fd, const char *text, size_t bytes)
 {
     struct task_viewer *viewer = context;
-    char reworded[2 * OUTPUT_LINE_BYTES];
-    /* onward's own processes write between the program's lines. */
-    if (viewer->story.tell && strlen(text) == bytes && begins_with(text, "onward: ")) {
-        rank_words(text, reworded, sizeof reworded);
-        bytes = strlen(text = reworded);
-    }
     if (viewer->has_ranks) {
         show_ranks(viewer, fd, text, bytes);
         show_ranks(viewer, fd, "\n", 1);

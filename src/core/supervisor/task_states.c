@@ -304,10 +304,13 @@ static enum trigger review_running(struct supervisor *s)
     }
     if (changeover->due_s == 0)
         changeover->due_s = s->now_s + gather_s;
-    if (s->now_s <= changeover->due_s)
+    bool warms =
+        s->policy.is_resident && changeover->failures < MOST_FAILURES && plan_has_enough(s);
+    /* The programs of a host that comes can start while further changes are awaited. */
+    double early_s = warms && changeover->change == CHANGE_HOSTS_COME ? gather_s : 0;
+    if (s->now_s + early_s <= changeover->due_s)
         return STAY;
-    bool may_warm = s->policy.is_resident && changeover->failures < MOST_FAILURES;
-    return may_warm && plan_has_enough(s) ? WARM : YIELD;
+    return warms ? WARM : YIELD;
 }
 
 static void enter_warming(struct supervisor *s)
@@ -330,7 +333,7 @@ static enum trigger review_warming(struct supervisor *s)
         if (host->next_share > host->share && host->ready < host->next_share &&
             s->changeover.change != CHANGE_HOSTS_LEAVE)
             return STAY;
-    return READY;
+    return s->now_s <= s->changeover.due_s ? STAY : READY;
 }
 
 static void enter_standby(struct supervisor *s)

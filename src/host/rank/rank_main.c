@@ -46,7 +46,8 @@ enum { NOT_STARTED = 1, NOT_EXECUTED = 127, LOOK_MS = 1000 };
 static const double kill_limit_s = 10;
 
 struct program {
-    const char *file; /* If this is NULL, the first argument names the file. */
+    char **file; /* If this is NULL, the first argument names the file. Otherwise the arguments
+                    follow. */
     char **arguments;
     const char *restart_command; /* NULL: none */
     bool is_elastic;             /* The program uses libonward. */
@@ -65,7 +66,7 @@ static bool start(const struct program *program, struct child *child)
     char *const shell[] = {(char *)"/bin/sh", (char *)"-c", (char *)program->restart_command, NULL};
     /* A wrapper script must outlast a warning too. A fixed rank takes the signals over. */
     bool is_shielded = getenv(SHIELD_VARIABLE) && getenv("ONWARD_FIXED_RANKS");
-    const struct child_plan plan = {.file = program->file,
+    const struct child_plan plan = {.file = program->file ? *program->file : NULL,
                                     .arguments =
                                         program->restart_command ? shell : program->arguments,
                                     .input = CHILD_NULL,
@@ -153,9 +154,11 @@ static void keep(struct program *program, int orders, pid_t daemon)
     if (signals < 0 || (!program->is_elastic && child_adopt_orphans(&error) != ONWARD_OK))
         _exit(NOT_STARTED);
     /* The keeper sets a resident program up, and its relay needs nothing. */
-    if (!ends_with(program->arguments[0], "/" RELAY_PROGRAM))
+    if (!ends_with(program->arguments[0], "/" RELAY_PROGRAM)) {
         rank_setup_begin(&program->setup, program->report.notice->rank, program->is_elastic,
                          daemon);
+        rank_setup_take_first_versions(program->file ? program->file : program->arguments);
+    }
     program->relay = program->is_elastic ? waiting_ask(program->arguments[0], &child) : -1;
     if (program->relay < 0 && !start(program, &child))
         _exit(NOT_STARTED);
@@ -217,7 +220,7 @@ static bool read_arguments(int argc, char **argv, struct program *program)
                                 .is_elastic = is_spawned,
                                 .stopped_limit_s = detect ? 2 * strtod(detect, NULL) : 0};
     if (is_spawned) {
-        program->file = argv[2];
+        program->file = argv + 2;
         program->arguments = argv + 3;
     } else if (argc > 1 && !strcmp(argv[1], RANK_ELASTIC)) {
         program->is_elastic = true;

@@ -12,6 +12,7 @@
 #include "host/setup/core_sets.h"
 #include "host/setup/local_ranks.h"
 #include "host/setup/stored_input.h"
+#include "preload/files/first_versions.h"
 
 static long number_in(const char *variable, long otherwise)
 {
@@ -59,14 +60,36 @@ static void put_users_path_first(void)
     free(path);
 }
 
-static void put_first_libraries_first(void)
+static void add_to_list(const char *variable, const char *entry, bool is_first)
 {
-    const char *first = getenv(FIRST_LIBRARIES_VARIABLE), *now = getenv("LD_LIBRARY_PATH");
-    char *path;
-    if (!first || asprintf(&path, "%s%s%s", first, now && *now ? ":" : "", now ? now : "") < 0)
+    const char *now = getenv(variable);
+    char *list;
+    if (!now || !*now)
+        setenv(variable, entry, 1);
+    else if (asprintf(&list, "%s:%s", is_first ? entry : now, is_first ? now : entry) > 0) {
+        setenv(variable, list, 1);
+        free(list);
+    }
+}
+
+/* A spawn names the file of the controller's process, which a linker may have replaced. */
+void rank_setup_take_first_versions(char **words)
+{
+    static const char deleted[] = " (deleted)";
+    char place[PATH_MAX];
+    const char *run = getenv(FIRST_VERSIONS_VARIABLE),
+               *library = getenv(FIRST_VERSIONS_PRELOAD_VARIABLE);
+    if (run && library)
+        add_to_list("LD_PRELOAD", library, false);
+    if (!run || !first_versions_find_libraries(run, place))
         return;
-    setenv("LD_LIBRARY_PATH", path, 1);
-    free(path);
+    add_to_list("LD_LIBRARY_PATH", place, true);
+    for (char word[PATH_MAX], *copy; *words; words++)
+        if (path_format(word, "%.*s",
+                        (int)(strlen(*words) - (ends_with(*words, deleted) ? strlen(deleted) : 0)),
+                        *words) &&
+            first_versions_find_program(run, word, place) == place && (copy = strdup(place)))
+            *words = copy;
 }
 
 void rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, pid_t daemon)
@@ -75,7 +98,6 @@ void rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, p
                                          : number_in("OMPI_COMM_WORLD_LOCAL_RANK", 0);
     take_cores(setup, rank, local, is_elastic);
     put_users_path_first();
-    put_first_libraries_first();
     if (rank == (is_elastic ? 1 : 0) && number_in("ONWARD_START", 1) == 1)
         warn_of_threads(daemon);
     setup->input = number_in(INPUT_RANK_VARIABLE, rank) == rank ? getenv(INPUT_VARIABLE) : NULL;

@@ -6,9 +6,6 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* A directory with the libraries that the task began with (launch/programs/first_versions.h). */
-#define FIRST_LIBRARIES_VARIABLE "ONWARD_FIRST_LIBRARIES"
-
 struct rank_setup {
     const char *input; /* the path of the program's standard input, or NULL */
     bool lacks_cores;  /* The rank waits for the cores of a worker that is lost. */
@@ -17,6 +14,10 @@ struct rank_setup {
 /* Call this in the program's parent, before it starts the program. A spawned process has the rank
  * -1. `daemon` is the process that started the rank. */
 void rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, pid_t daemon);
+
+/* Puts the programs and libraries that the task began with in the place of changed ones
+ * (preload/files/first_versions.h). The words end with NULL. */
+void rank_setup_take_first_versions(char **words);
 
 /* Gives a spare the cores that have become free. Call this now and then while the program runs. */
 void rank_setup_look(struct rank_setup *setup);

@@ -275,6 +275,12 @@ static void await_end(struct run *run)
             run->end_us += run->end_us >= 0 ? run->now_us - before_us : 0;
         }
         end_in_time(run);
+        /* A killed process may take a minute to free its memory. The keeper waits for that, and
+         * can begin only when mpirun has ended, whose pipes this runner holds. */
+        if (run->serving->orphaned && !child_await(&run->child, AGAIN_US / 1e6)) {
+            run->child.status = SIGKILL; /* as waitpid would give it */
+            return;
+        }
         tell_background(run);
         await_news(run->serving, earlier(look_us, earlier(run->end_us, run->kill_us)));
         if (is_over(run))

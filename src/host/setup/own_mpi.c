@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/match.h"
-#include "guard/guard.h"
+#include "preload/guard/guard.h"
 
 /* mpirun would forward a name that begins with ONWARD_, and each host has its own values. */
 #define FOLDER_VARIABLE "MPI_OF_ONWARD"

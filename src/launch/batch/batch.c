@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "base/match.h"
+#include "launch/follow/event.h"
 #include "launch/programs/find.h"
+#include "store/rundir/run_file.h"
 
 static const struct batch_system *const systems[] = {&slurm_batch, &pbs_batch, &lsf_batch};
 
@@ -72,6 +74,20 @@ bool batch_reaches(const char *agent)
     if (!system)
         return false;
     return system->agent ? !strcmp(agent, system->agent) : ends_with(agent, reach_word);
+}
+
+bool batch_has_left_task(const struct rundir *rundir, char *id, size_t id_bytes)
+{
+    bool has_ended = false;
+    for (int i = 0; i < SYSTEM_COUNT && !has_ended; i++) {
+        json_t *job = systems[i]->has_ended
+                          ? run_file_load(rundir_path(rundir), systems[i]->file_name)
+                          : NULL;
+        snprintf(id, id_bytes, "%s", event_text(job, "job"));
+        has_ended = *id && systems[i]->has_ended(id);
+        json_decref(job);
+    }
+    return has_ended;
 }
 
 void batch_record_task(const struct rundir *rundir)

@@ -121,6 +121,10 @@ struct batch_system {
 
     /* Returns when the job last went back into the queue, in whole seconds since 1970, or 0. */
     double (*requeue_time_s)(void);
+    /* Returns whether the system knows that any job of this ID has ended. */
+    bool (*has_ended)(const char *id);
+    /* Returns whether the current job may be requeued. */
+    bool (*allows_requeue)(void);
     /* Returns whether the job is over if its script now exits with status 0. */
     bool (*ends_for_good)(void);
 
@@ -188,6 +192,9 @@ bool batch_reaches(const char *agent);
 
 /* Notes in the run directory which job the task runs in, if any. */
 void batch_record_task(const struct rundir *rundir);
+/* Returns whether the task's newest job has ended, and copies that job's ID. This asks the system.
+ */
+bool batch_has_left_task(const struct rundir *rundir, char *id, size_t id_bytes);
 /* Finds the task in `base` that ran in the job whose ID is `text`, or returns false. A NULL base
  * selects the default. This also works outside a job. */
 bool batch_find_task(const char *base, const char *text, char task[RUNDIR_TASK_BYTES]);

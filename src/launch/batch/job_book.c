@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/guess.h"
 #include "base/match.h"
 #include "base/say.h"
 #include "host/keeper/channel.h"
@@ -233,7 +234,8 @@ static bool has_requeued_itself(const json_t *head, const char *script)
 {
     bool is_complete;
     struct job_book book = {.path = ""};
-    if (!take_book(&book, head) || !job_book_has_ended(&book) || !batch_now()->requeue_time_s)
+    if (!take_book(&book, head) || !job_book_has_ended(&book) || !batch_now()->requeue_time_s ||
+        !guess_is_allowed(GUESS_OWN_REQUEUE))
         return false;
     if (!(script && job_script_requeues(script)) &&
         (!have_all_ended(&book, LINE_IS_PASSED_OVER) ||
@@ -249,6 +251,7 @@ static bool has_requeued_itself(const json_t *head, const char *script)
         rundir_close(rundir);
     }
     json_decref(entries);
+    guess(GUESS_OWN_REQUEUE, batch_job());
     say("job %s has requeued itself after its last line, so its lines run again", batch_job());
     return true;
 }

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/guess.h"
 #include "base/match.h"
 
 enum { FIELD_BYTES = 4096, NAME_BYTES = 64, STAMP_BYTES = 32, MOST_TRIALS = 256 };
-enum { LEAST_LABEL_BYTES = 6 };
 
 /* A script takes its stamps soon after its start, or shortly before the line. */
 enum { STAMP_WINDOW_S = 900, CLOCK_SKEW_S = 5 };
@@ -137,9 +137,13 @@ static size_t measure_stamp(const struct line_origin *origin, const char *at)
 static const struct part {
     size_t (*measure)(const struct line_origin *origin, const char *at);
     enum kind kind;
-} parts[] = {{measure_node_list, KIND_ADDRESS}, {measure_host, KIND_ADDRESS},
-             {measure_port, KIND_ADDRESS},      {measure_stamp, KIND_LABEL},
-             {measure_job, KIND_LABEL},         {measure_random, KIND_LABEL}};
+    enum guess guess;
+} parts[] = {{measure_node_list, KIND_ADDRESS, GUESS_ADDRESS},
+             {measure_host, KIND_ADDRESS, GUESS_ADDRESS},
+             {measure_port, KIND_ADDRESS, GUESS_PORT},
+             {measure_stamp, KIND_LABEL, GUESS_TIME_STAMP},
+             {measure_job, KIND_LABEL, GUESS_JOB_ID},
+             {measure_random, KIND_LABEL, GUESS_RANDOM_NAME}};
 
 /* ---- fields ---- */
 
@@ -155,11 +159,23 @@ static bool may_be_address(const char *field, const char *at)
            (at - field > 3 && begins_with(at - 3, "://"));
 }
 
+/* A number elsewhere is a setting, as in train[:1000]. A node's name may go on, as in n1-ib.site.
+ */
+static bool follows_host(const struct line_origin *origin, const char *field, const char *at)
+{
+    const char *name = at;
+    while (name > field && (isalnum((unsigned char)name[-1]) || strchr(".-_", name[-1])))
+        name--;
+    return name < at && (measure_host(origin, name) > 0 || begins_with(name, "localhost:") ||
+                         (name - field > 3 && begins_with(name - 3, "://")));
+}
+
 struct field_match {
     const struct line_origins *origins;
     const char *field; /* the old one */
     int trials;        /* bounds the search */
     unsigned kinds;    /* of the parts that differ */
+    unsigned guesses;  /* a bit for each enum guess */
 };
 
 static bool match_parts(struct field_match *match, const char *was, const char *is)
@@ -168,6 +184,10 @@ static bool match_parts(struct field_match *match, const char *was, const char *
         for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
             if (is_within_number(match->field, was))
                 break;
+            if (!guess_is_allowed(parts[i].guess) ||
+                (parts[i].guess == GUESS_PORT &&
+                 !follows_host(&match->origins->was, match->field, was)))
+                continue;
             size_t one = parts[i].measure(&match->origins->was, was);
             size_t other = one ? parts[i].measure(&match->origins->is, is) : 0;
             if (!other || (one == other && !strncmp(was, is, one)) ||
@@ -175,6 +195,7 @@ static bool match_parts(struct field_match *match, const char *was, const char *
                 continue;
             if (match_parts(match, was + one, is + other)) {
                 match->kinds |= may_be_address(match->field, was) ? parts[i].kind : KIND_LABEL;
+                match->guesses |= 1u << parts[i].guess;
                 return true;
             }
         }
@@ -198,29 +219,18 @@ static unsigned kind_by_name(const char *name, const char *was, const char *is)
     return contains_any(name, labels) && (strlen(was) > 2 || strlen(is) > 2) ? KIND_LABEL : 0;
 }
 
-static bool has_one_higher_number(const char *was, const char *is)
-{
-    size_t same = 0;
-    char *old_rest, *new_rest;
-    while (was[same] && was[same] == is[same])
-        same++;
-    while (same > 0 && is_digit(was[same - 1]))
-        same--;
-    return is_digit(was[same]) && is_digit(is[same]) &&
-           strtoull(was + same, &old_rest, 10) < strtoull(is + same, &new_rest, 10) &&
-           !strcmp(old_rest, new_rest);
-}
-
 /* Returns the field for the ranks, or NULL. */
 static const char *match_field(const struct line_origins *origins, const char *name,
                                const char *was, const char *is)
 {
-    struct field_match match = {origins, was, 0, kind_by_name(name, was, is)};
-    if (!match.kinds && !match_parts(&match, was, is)) {
-        bool may_be_counted = origins->is_counted && strlen(is) >= LEAST_LABEL_BYTES &&
-                              has_one_higher_number(was, is);
-        return may_be_counted && origins->is_counted(origins, was, is) ? was : NULL;
-    }
+    struct field_match match = {
+        origins, was, 0, guess_is_allowed(GUESS_OPTION_NAME) ? kind_by_name(name, was, is) : 0, 0};
+    match.guesses = match.kinds ? 1u << GUESS_OPTION_NAME : 0;
+    if (!*was || (!match.kinds && !match_parts(&match, was, is)))
+        return origins->is_same && origins->is_same(origins, was, is) ? was : NULL;
+    for (int id = 0; origins->notes_guesses && id < GUESS_COUNT; id++)
+        if (match.guesses & 1u << id)
+            guess(id, is);
     return match.kinds & KIND_LABEL && !(origins->is_gone && origins->is_gone(was, is)) ? was : is;
 }
 
@@ -247,7 +257,7 @@ static bool match_fields(const struct line_origins *origins, char name[NAME_BYTE
         } else {
             snprintf(old, sizeof old, "%.*s", (int)one, was);
             snprintf(new, sizeof new, "%.*s", (int)other, is);
-            bool fits = one > 0 && one < FIELD_BYTES && other > 0 && other < FIELD_BYTES;
+            bool fits = one < FIELD_BYTES && other > 0 && other < FIELD_BYTES;
             const char *field = fits ? match_field(origins, name, old, new) : NULL;
             if (!field)
                 return false;
@@ -304,7 +314,6 @@ char *line_move_word(const struct line_origins *origins, const char *was)
     return NULL;
 }
 
-/* A short field, such as a job's ID alone, may mean something else in another line. */
 void line_list_labels(const char *kept, const char *is,
                       void (*take)(void *context, const char *kept, const char *is), void *context)
 {
@@ -313,7 +322,7 @@ void line_list_labels(const char *kept, const char *is,
         size_t one = strcspn(kept, separators), other = strcspn(is, separators);
         snprintf(old, sizeof old, "%.*s", (int)one, kept);
         snprintf(new, sizeof new, "%.*s", (int)other, is);
-        if (other >= LEAST_LABEL_BYTES && other < FIELD_BYTES && strcmp(old, new) != 0)
+        if (other > 0 && other < FIELD_BYTES && strcmp(old, new) != 0)
             take(context, old, new);
         kept += one + strspn(kept + one, separators);
         is += other + strspn(is + other, separators);

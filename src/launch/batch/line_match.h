@@ -7,7 +7,8 @@
  *     label     a time stamp, the job's ID, a UUID, --run_id   the old text, or their files split
  *
  * A number counts as a time stamp only if it shows the time of its own allocation. So a date that
- * selects data is a real setting, as is every other difference. No function here does any I/O. */
+ * selects data is a real setting, as is every other difference. No function here looks at a file.
+ */
 #ifndef LAUNCH_LINE_MATCH_H
 #define LAUNCH_LINE_MATCH_H
 
@@ -29,9 +30,11 @@ struct line_origins {
     /* Returns whether an old path has ended with its job, as a node's scratch folder does. The
      * ranks then get the new path. May be NULL. */
     bool (*is_gone)(const char *was, const char *is);
-    /* Returns whether the script has taken the next free number for a folder, which makes that
-     * number a label. It is asked about fields that differ in one rising number. May be NULL. */
-    bool (*is_counted)(const struct line_origins *origins, const char *was, const char *is);
+    /* Returns whether the files show that two other fields mean the same. The ranks then get the
+     * old one. May be NULL. */
+    bool (*is_same)(const struct line_origins *origins, const char *was, const char *is);
+    const void *context;
+    bool notes_guesses; /* The match is final, and no mere trial (base/guess.h). */
 };
 
 /* Returns the word for the ranks, which the caller frees. Returns NULL if the words differ in a
@@ -44,7 +47,7 @@ char *line_match_word(const struct line_origins *origins, const char *before, co
  * The caller frees it. */
 char *line_move_word(const struct line_origins *origins, const char *was);
 
-/* Calls `take` for each long field in which a result of line_match_word differs from the new word.
+/* Calls `take` for each field in which a result of line_match_word differs from the new word.
  */
 void line_list_labels(const char *kept, const char *is,
                       void (*take)(void *context, const char *kept, const char *is), void *context);

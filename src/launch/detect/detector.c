@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/process/descendants.h"
 #include "base/say.h"
 #include "core/place.h"
@@ -285,9 +286,9 @@ static void look_for_unheard(struct detector *detector, const struct run_status 
     if (is_current &&
         unheard_hosts(&members, detector->beats, detector->unheard, hosts, sizeof hosts) > 0) {
         snprintf(text, sizeof text,
-                 "no heartbeats come from %s (a firewall between the hosts?): a member that stops "
+                 "no heartbeats come from %s (a firewall between the hosts?): %s that stops "
                  "there will not be found",
-                 hosts);
+                 hosts, message_text(MESSAGE_A_MEMBER));
         warn(detector, status, text);
     }
     if (is_current)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "core/place.h"
 
 enum { FIRST_ROOM = 64 };
@@ -223,14 +224,15 @@ void exits_describe(const struct process_exit *process, int32_t worker, int64_t 
     if (notice->request != NOTICE_NO_REQUEST)
         phase = ""; /* The heartbeats may lag behind. */
     if (process->has_stuck_others)
-        phase = ", and another worker could not leave the discarded step";
+        phase = message_text(MESSAGE_OTHERS_STUCK);
     if (worker >= 0)
-        snprintf(text, text_bytes, "worker %d (process %d on host %s) %s%s", worker, notice->pid,
-                 notice->host, how, phase);
+        snprintf(text, text_bytes, "%s %s%s",
+                 MESSAGE(WORKER_PROCESS, "%d %d %s", worker, notice->pid, notice->host)->text, how,
+                 phase);
     else if (notice->rank >= 0)
         snprintf(text, text_bytes, "process %d on host %s %s%s", notice->pid, notice->host, how,
                  phase);
     else
-        snprintf(text, text_bytes, "a spawned member (process %d on host %s) %s%s", notice->pid,
-                 notice->host, how, phase);
+        snprintf(text, text_bytes, "%s %s%s",
+                 MESSAGE(NEWCOMER, "%d %s", notice->pid, notice->host)->text, how, phase);
 }

@@ -1,21 +1,20 @@
 /* finding_text.c - see finding_text.h. */
 #include "launch/detect/finding_text.h"
 
+#include "base/message.h"
 #include "base/words.h"
 
 enum { MEMBER_BYTES = 160 };
 
 static void name_worker(const struct beats_finding *finding, char *text, size_t text_bytes)
 {
-    if (finding->rank >= 0)
-        snprintf(text, text_bytes, "worker %d (member %u, process %d on host %s)", finding->rank,
-                 finding->member, finding->pid, finding->host);
-    else if (finding->member == 0)
-        snprintf(text, text_bytes, "a spawned member that had not joined (process %d on host %s)",
-                 finding->pid, finding->host);
-    else
-        snprintf(text, text_bytes, "member %u (process %d on host %s)", finding->member,
-                 finding->pid, finding->host);
+    const struct user_message *name =
+        finding->rank >= 0 ? MESSAGE(WORKER, "%d %u %d %s", finding->rank, finding->member,
+                                     finding->pid, finding->host)
+        : finding->member == 0
+            ? MESSAGE(NEWCOMER, "%d %s %s", finding->pid, finding->host, " that had not joined")
+            : MESSAGE(MEMBER, "%u %d %s", finding->member, finding->pid, finding->host);
+    snprintf(text, text_bytes, "%.*s", MEMBER_BYTES - 1, name->text);
 }
 
 void finding_describe(const struct beats_finding *finding, double hang_s, char *text,
@@ -28,10 +27,13 @@ void finding_describe(const struct beats_finding *finding, double hang_s, char *
     else if (finding->kind == BEATS_SILENT)
         snprintf(text, text_bytes, "%s was silent for %g s", member, finding->limit_s);
     else if (finding->kind == BEATS_STANDSTILL)
-        snprintf(text, text_bytes, "all workers waited for a transfer for %g s", finding->limit_s);
+        snprintf(text, text_bytes, "all %ss waited for a transfer for %g s",
+                 message_text(MESSAGE_WORKER_NOUN), finding->limit_s);
     else if (finding->kind == BEATS_STUCK)
-        snprintf(text, text_bytes, "no worker has come back from its step for %g s%s",
-                 finding->limit_s, finding->limit_s == hang_s ? " (--hang)" : "");
+        snprintf(text, text_bytes, "%s",
+                 MESSAGE(ALL_STUCK, "%g %s", finding->limit_s,
+                         finding->limit_s == hang_s ? " (--hang)" : "")
+                     ->text);
     else
         snprintf(text, text_bytes, "%s did not end its step in %g s, while others waited for it",
                  member, finding->limit_s);

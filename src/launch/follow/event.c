@@ -11,3 +11,8 @@ long long event_number(const json_t *event, const char *key)
 {
     return (long long)json_integer_value(json_object_get(event, key));
 }
+
+enum message_id event_message(const json_t *event)
+{
+    return message_find(event_text(event, "message"));
+}

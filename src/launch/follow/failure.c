@@ -4,40 +4,50 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/beat.h"
 #include "base/match.h"
+#include "base/message.h"
 #include "base/words.h"
 #include "launch/follow/event.h"
+#include "store/rundir/rundir.h"
 
 enum { MOST_NAMED = 4, RANGE_BYTES = 48 };
 
-static bool is_crash(const char *ended)
+json_t *failure_how(const char *ended, const char *error, const char *raised)
 {
-    static const char *const signals[] = {"SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", NULL};
-    return begins_with_any(ended, signals);
+    char status[16];
+    struct notice end = notice_read_end(ended);
+    struct user_message how;
+    snprintf(status, sizeof status, "%d", end.exit_status);
+    enum message_id id = *raised && !begins_with(raised, "SystemExit") ? MESSAGE_END_RAISED
+                         : *error && !*raised                          ? MESSAGE_END_FAILED
+                         : !*ended                                     ? MESSAGE_END_UNKNOWN
+                         : !end.signal                                 ? MESSAGE_END_EXITED
+                         : notice_is_own_end(&end)                     ? MESSAGE_END_CRASHED
+                                                                       : MESSAGE_END_KILLED;
+    const char *detail = id == MESSAGE_END_RAISED   ? raised
+                         : id == MESSAGE_END_FAILED ? error
+                         : id == MESSAGE_END_EXITED ? status
+                                                    : ended;
+    json_t *keys = rundir_encode_message(message_make(&how, id, "%s %.300s", "was", detail));
+    json_object_set(keys, "how", json_object_get(keys, "text"));
+    return keys;
 }
 
-void failure_how(const char *ended, const char *error, char *text, size_t text_bytes)
+bool failure_is_kill(const json_t *end)
 {
-    static const char raises[] = "the script raises ", status[] = "exit status ";
-    if (begins_with(error, raises) && !begins_with(error + strlen(raises), "SystemExit"))
-        snprintf(text, text_bytes, "raised %s", error + strlen(raises));
-    else if (*error && !begins_with(error, raises))
-        snprintf(text, text_bytes, "failed (%s)", error);
-    else if (begins_with(ended, status))
-        snprintf(text, text_bytes, "exited with status %s", ended + strlen(status));
-    else if (*ended)
-        snprintf(text, text_bytes, "%s (%s)", is_crash(ended) ? "crashed" : "was killed", ended);
-    else
-        snprintf(text, text_bytes, "was killed or crashed");
+    return event_message(end) == MESSAGE_END_KILLED || event_message(end) == MESSAGE_END_UNKNOWN;
 }
 
-void failure_add_end(json_t *ends, int64_t rank, const char *host, const char *how)
+void failure_add_end(json_t *ends, int64_t rank, const char *host, json_t *how)
 {
+    json_t *end = json_pack("{s:I, s:s}", "rank", (json_int_t)rank, "host", host);
+    bool is_new = json_object_update_new(end, how) == 0;
     for (size_t i = 0; i < json_array_size(ends); i++)
-        if (event_number(json_array_get(ends, i), "rank") == rank)
-            return;
-    json_array_append_new(
-        ends, json_pack("{s:I, s:s, s:s}", "rank", (json_int_t)rank, "host", host, "how", how));
+        is_new &= event_number(json_array_get(ends, i), "rank") != rank;
+    if (is_new)
+        json_array_append(ends, end);
+    json_decref(end);
 }
 
 /* A script waits in its innermost call, and a compiled program somewhere below a call of MPI. */
@@ -76,7 +86,8 @@ void failure_add_hanging(json_t *ends, const json_t *groups, const char *how)
         ranks = is_apart ? ranks_of(groups, 0) : NULL;
     for (size_t i = 0; i < json_array_size(ranks); i++)
         failure_add_end(ends, event_number(json_array_get(ranks, i), "rank"),
-                        event_text(json_array_get(ranks, i), "host"), how);
+                        event_text(json_array_get(ranks, i), "host"),
+                        json_pack("{s:s}", "how", how));
 }
 
 /* Writes "a", "a and b", or "a, b, c, d and others". */
@@ -156,20 +167,21 @@ void failure_of_ranks(const json_t *ends, char *text, size_t text_bytes)
         insert_rank(ranks, event_number(end, "rank"));
         note_host(hosts, end);
     }
-    bool are_several = json_array_size(ranks) > 1, was = begins_with(how, "was ");
+    const json_t *end = json_array_get(ends, 0);
     if (first < 0)
         words_add(&words, "a process of onward");
     else
         add_ranks(&words, ranks);
     words_add(&words, " on ");
     add_hosts(&words, hosts);
-    words_add(&words, " %s%s",
-              !was          ? ""
-              : are_several ? "were "
-                            : "was ",
-              how + (was ? strlen("was ") : 0));
-    if (are_several && was)
-        words_add(&words, ", rank %lld first", first);
+    if (json_array_size(ranks) > 1 && failure_is_kill(end))
+        words_add(&words, " %s, rank %lld first",
+                  message_make(&(struct user_message){0}, event_message(end), "%s %s", "were",
+                               json_string_value(json_array_get(json_object_get(end, "fields"), 1)))
+                      ->text,
+                  first);
+    else
+        words_add(&words, " %s", how);
     json_decref(ranks);
     json_decref(hosts);
 }
@@ -191,9 +203,8 @@ void failure_of_hosts(const json_t *hosts, char *text, size_t text_bytes)
         words_add(&words, " with ");
         add_ranks(&words, ranks);
     }
-    bool lacks_subject = begins_with(reason, "does ") || begins_with(reason, "cannot ");
-    if (*reason && strcmp(reason, "was lost") != 0)
-        words_add(&words, " (%s%s)", lacks_subject ? "it " : "", reason);
+    if (*reason)
+        words_add(&words, " (%s)", reason);
     json_decref(ranks);
     json_decref(names);
 }

@@ -7,16 +7,20 @@
 #define LAUNCH_FAILURE_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 enum { FAILURE_BYTES = 400 };
 
-/* Writes the predicate for a process. `ended' is like "SIGSEGV" or "exit status 3", and "" if it is
- * unknown. `error' is what the program has said of its failure, or "". */
-void failure_how(const char *ended, const char *error, char *text, size_t text_bytes);
+/* Returns "how" and the keys of its message, as a new object. `ended' is like "SIGSEGV" or "exit
+ * status 3", and "" if it is unknown. `error' is what the program has said of its failure, and
+ * `raised' the type and place of its exception. Each may be "". */
+json_t *failure_how(const char *ended, const char *error, const char *raised);
+/* Returns whether something outside of the program may have ended it. */
+bool failure_is_kill(const json_t *end);
 
-/* Appends an end to the array, unless that has one of the same rank. */
-void failure_add_end(json_t *ends, int64_t rank, const char *host, const char *how);
+/* Appends an end to the array, unless that has one of the same rank. Releases `how'. */
+void failure_add_end(json_t *ends, int64_t rank, const char *host, json_t *how);
 
 /* All ranks hang. Appends an end for each rank that holds up the others, if the groups of stacks
  * (launch/detect/stacks.h) show which ones do. */

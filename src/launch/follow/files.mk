@@ -4,6 +4,8 @@ liblaunch_la_SOURCES += \
 	src/launch/follow/event.h \
 	src/launch/follow/failure.c \
 	src/launch/follow/failure.h \
+	src/launch/follow/guesses.c \
+	src/launch/follow/guesses.h \
 	src/launch/follow/losses.c \
 	src/launch/follow/losses.h \
 	src/launch/follow/noise.c \
@@ -12,8 +14,6 @@ liblaunch_la_SOURCES += \
 	src/launch/follow/output.h \
 	src/launch/follow/prometheus.c \
 	src/launch/follow/prometheus.h \
-	src/launch/follow/rank_words.c \
-	src/launch/follow/rank_words.h \
 	src/launch/follow/viewer.h \
 	src/launch/follow/watch.c \
 	src/launch/follow/watch.h

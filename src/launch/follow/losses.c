@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/beat.h"
 #include "core/lineup.h"
 #include "launch/follow/event.h"
 #include "store/io/hash.h"
@@ -35,9 +36,9 @@ static void note_exit(struct loss_streak *losses, const json_t *event)
 {
     struct loss_exits *exits = &losses->exits;
     int64_t epoch = event_number(event, "epoch");
-    int status;
+    int status = notice_read_end(losses->ended).exit_status;
     if (*losses->poison || losses->rank < 0 || json_object_get(event, "relay_pid") ||
-        sscanf(losses->ended, "exit status %3d", &status) != 1 || epoch == exits->epoch)
+        !*losses->ended || notice_read_end(losses->ended).signal || epoch == exits->epoch)
         return;
     int count = status == exits->status ? exits->count + 1 : 1;
     *exits = (struct loss_exits){status, count, epoch, count >= POISON_LIMIT};

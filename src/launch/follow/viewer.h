@@ -3,6 +3,7 @@
 #ifndef LAUNCH_VIEWER_H
 #define LAUNCH_VIEWER_H
 
+#include "base/message.h"
 #include "store/rundir/rundir.h"
 
 enum { VIEWER_LINE_BYTES = 512 };
@@ -14,7 +15,7 @@ struct viewer {
     void (*event)(void *context, const json_t *event, bool in_seconds, double restart_s);
     void (*status)(void *context, const struct run_status *status);
     /* A line of the launcher's own, which even a quiet viewer shows. */
-    void (*warning)(void *context, const char *text);
+    void (*warning)(void *context, const char *text, enum message_use use);
     /* A line of the program, without its newline, for standard output or standard error. A NUL
      * comes at or soon after its end. */
     void (*output)(void *context, int fd, const char *text, size_t bytes);

@@ -24,6 +24,7 @@ void watch_start(struct watch *watch, struct rundir *rundir, int64_t incarnation
 {
     *watch = (struct watch){
         .rundir = rundir, .incarnation = incarnation, .events_fd = -1, .changed_s = clock_now_s()};
+    watch->is_on = true;
     watch->status.exit_code = -1;
     watch->status.checkpoint_step = -1;
     json_decref(rundir_take_events(rundir));
@@ -107,4 +108,5 @@ void watch_end(struct watch *watch)
     if (watch->events_fd >= 0)
         close(watch->events_fd);
     watch->events_fd = -1;
+    watch->is_on = false;
 }

@@ -13,7 +13,8 @@ struct watch {
     double changed_s;    /* when the status last changed, or the watch began */
     double stepped_at_s; /* when the step last rose, since 1970; 0 if never */
     bool complete;
-    int events_fd; /* -1 until events.jsonl exists */
+    bool is_on;    /* from watch_start until watch_end */
+    int events_fd; /* -1 until events.jsonl is read */
     int64_t events_offset;
 };
 

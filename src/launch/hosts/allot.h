@@ -6,10 +6,7 @@
 #include "launch/hosts/mpirun_choice.h"
 #include "launch/hosts/places.h"
 
-struct first_versions;
-
 struct allotment {
-    struct first_versions *versions; /* of the command's files, or NULL */
     struct places places;
     struct command_settings command; /* allot_command() supplies rank_count, core_count and over. */
     struct mpirun_choice *choice;    /* holds the path of the command's mpirun */

@@ -225,7 +225,7 @@ static void ask(struct keepers *keepers, uint32_t host, json_t *order, int64_t i
         keepers->links[host] = link_create(incarnation, checks_job);
     struct link *link = keepers->links[host];
     if (!link || !order) {
-        places_refuse(&keepers->places->list[host], "cannot be reached: out of memory");
+        places_refuse(&keepers->places->list[host], "it ", "cannot be reached: out of memory");
         json_decref(order);
         fail(keepers, host);
         return;
@@ -522,7 +522,7 @@ int keepers_visit(struct places *places, bool parts, double limit_s, struct erro
     int code = keepers_open(&visit.keepers, places, &listener, limit_s, error);
     for (uint32_t i = 0; code == ONWARD_OK && i < places->count; i++) {
         places->list[i].usable = false;
-        places_refuse(&places->list[i], "does not answer");
+        places_refuse(&places->list[i], "it ", "does not answer");
         if (parts)
             keepers_part(&visit.keepers, i, 0, true);
         else

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/quote.h"
 #include "base/shield.h"
 #include "host/keeper/succession.h"
@@ -145,7 +146,7 @@ bool link_start(struct link *link, const struct places *places, struct place *pl
             ? launch(link, (char *const *)keeper, &error)
             : launch_agent(link, places->agent, place->host.name, (char *const *)keeper, &error);
     if (code != ONWARD_OK) {
-        places_refuse(place, "cannot be reached: %.120s", error.text);
+        places_refuse(place, "it ", "cannot be reached: %.120s", error.text);
         return child_may_start_later(&error);
     }
     child_spare(link->agent.pid);
@@ -182,17 +183,17 @@ void link_explain(struct link *link, struct place *place)
     line[strcspn(line, "\r")] = '\0';
     place->is_unknown = strstr(line, unresolved) && !strstr(line, for_now);
     if (link_lacks_keeper(link))
-        places_refuse(place, "%s: expected onward to be installed there as it is here",
+        places_refuse(place, "", "%s: expected onward to be installed there as it is here",
                       *line ? line : "onward-keeper was not found");
     else if (link->agent.ended && WIFSIGNALED(link->agent.status) && !link->has_spoken && !*line)
-        places_refuse(place, "cannot be reached: its keeper or agent was killed by signal %d",
-                      WTERMSIG(link->agent.status));
+        places_refuse(place, "it ", "cannot be reached: %s",
+                      MESSAGE(KEEPER_KILLED, "%d", WTERMSIG(link->agent.status))->text);
     else if (*line)
-        places_refuse(place, "cannot be reached: %s", line);
+        places_refuse(place, "it ", "cannot be reached: %s", line);
     else
-        places_refuse(place, link->has_spoken
-                                 ? "its connection has closed"
-                                 : "cannot be reached: the agent failed and said nothing");
+        places_refuse(place, link->has_spoken ? "" : "it ",
+                      link->has_spoken ? "its connection has closed"
+                                       : "cannot be reached: the agent failed and said nothing");
 }
 
 /* srun and shells pass a kill on as an exit status. ssh exits with 255, and says nothing. */

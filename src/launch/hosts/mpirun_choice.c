@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/say.h"
-#include "guard/guard.h"
 #include "launch/programs/find.h"
+#include "preload/guard/guard.h"
 
 /* Without the guard mpirun is as open as it is without onward, so the task may still run. */
 static const char *find_guard(char path[PATH_MAX])

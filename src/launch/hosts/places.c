@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "launch/programs/find.h"
 
 enum { MAX_BITS = 32 };
@@ -95,7 +96,7 @@ void places_take_addresses(struct place *place, const char *text)
     }
 }
 
-void places_refuse(struct place *place, const char *format, ...)
+void places_refuse(struct place *place, const char *subject, const char *format, ...)
 {
     char text[160];
     va_list arguments;
@@ -103,6 +104,8 @@ void places_refuse(struct place *place, const char *format, ...)
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     snprintf(place->reason, sizeof place->reason, "host %.80s: %s", place->host.name, text);
+    snprintf(place->clause, sizeof place->clause, "%s%s", subject ? subject : "",
+             subject ? text : "");
 }
 
 static void take_gpus(struct place *place, const char *numbers)
@@ -134,12 +137,13 @@ bool places_take_facts(const struct places *places, struct place *place, const j
     place->sees_lock = json_is_true(json_object_get(facts, "locked"));
     place->reason[0] = '\0';
     if (place->is_blind)
-        places_refuse(place, "does not see the run directory in %.90s: expected a shared directory",
+        places_refuse(place, "it ",
+                      "does not see the run directory in %.90s: expected a shared directory",
                       places->base);
     else if (checks_directory && !json_is_true(json_object_get(facts, "writable")))
-        places_refuse(place, "cannot write into the run directory in %.90s", places->base);
+        places_refuse(place, "it ", "cannot write into the run directory in %.90s", places->base);
     else if (!json_is_true(json_object_get(facts, "clean")))
-        places_refuse(place, "processes of an older incarnation could not be killed");
+        places_refuse(place, "", "%s", message_text(MESSAGE_OLD_PROCESSES));
     return !place->reason[0];
 }
 

@@ -40,6 +40,7 @@ struct place {
     uint32_t share; /* the workers and spares that mpirun may place there */
 
     char reason[PLACES_REASON_BYTES]; /* why the host failed last, for the user; "" if it answers */
+    char clause[168];                 /* the same without the host, as in "it does not answer" */
     bool is_unknown;                  /* The agent could not resolve the host's name. */
     bool is_blind;                    /* The host answered, but does not see the run directory. */
     bool sees_lock;                   /* The host sees this process's lock on the run directory. */
@@ -95,9 +96,10 @@ void places_settle_names(struct places *places);
  * Unless `checks_directory`, trouble with the run directory is not held against the host. */
 bool places_take_facts(const struct places *places, struct place *place, const json_t *facts,
                        bool checks_directory);
-/* Sets the reason to "host NAME: " and the formatted text. */
-void places_refuse(struct place *place, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+/* Sets the reason to "host NAME: " and the formatted text. `subject` makes a clause of that text,
+ * as "it " does. It is NULL if the text only says that the host is lost. */
+void places_refuse(struct place *place, const char *subject, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 uint32_t places_count_usable(const struct places *places);
 /* Returns the name of a listed host, if possible not this one. Returns NULL if none is listed. */

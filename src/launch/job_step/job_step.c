@@ -9,10 +9,12 @@
 #include "base/clock.h"
 #include "base/descriptors.h"
 #include "base/job_step.h"
+#include "base/message.h"
 #include "launch/follow/event.h"
 #include "launch/job_step/line_options.h"
 #include "launch/job_step/step_environment.h"
 #include "launch/job_step/step_start.h"
+#include "launch/programs/first_programs.h"
 #include "launch/slurm/end_time.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
@@ -268,7 +270,8 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
     if (code != ONWARD_OK)
         return code;
     if (!goes_on && step->start_count > 0 && lacks_state(step))
-        task_warn(step->task, "no training had been found in the job step, so it begins anew");
+        task_warn_message(step->task,
+                          MESSAGE(STEP_BEGINS_ANEW, "%lld", (long long)step->start_count));
     if (!goes_on && (has_step = step_nodes_choose(step)) && !step->is_held)
         code = step_start_begin(step, error);
     step->start.is_due = has_step && step->is_held;
@@ -423,6 +426,7 @@ void job_step_take_report(struct job_step *step, struct keepers_call call, const
     }
     start->calls[report.rank] = call;
     start->first_report_s = start->first_report_s > 0 ? start->first_report_s : clock_now_s();
+    first_programs_add(rundir_path(step->task->settings->rundir), event_text(message, "file"));
     if (report.rank == 0)
         snprintf(step->record.python, sizeof step->record.python, "%s",
                  event_text(message, "python"));

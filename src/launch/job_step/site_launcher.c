@@ -6,8 +6,8 @@
 #include <string.h>
 
 /* All options of srun from 23.02 to 26.05, and those of pyxis that matter. An input variable that
- * is not named here is kept, and an option that onward adds overrides it. doc/users/srun.md has
- * this table for users. */
+ * is not named here is kept, and an option that onward adds overrides it.
+ * doc/users/reference/srun.md has this table for users. */
 /* clang-format off */
 static const struct launcher_option of_srun[] = {
     {OPTION_NODES,      VALUES_ONE,      "--nodelist -w",              {NULL}},

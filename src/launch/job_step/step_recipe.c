@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/say.h"
 #include "host/setup/stored_input.h"
 #include "launch/follow/event.h"
@@ -99,8 +100,9 @@ static void tell_start(struct job_step *step)
                  "onward: %.60s runs with the recipe %.300s; --no-recipe turns that off",
                  program_of(step), run->use.name);
     if (*run->restart.path)
-        task_say(step->task, "onward: %.60s goes on from %.300s%s%.40s", program_of(step),
-                 run->restart.path, number ? ", at step " : "", number ? number : "");
+        task_show_message(step->task, MESSAGE(RECIPE_GOES_ON, "%.60s %.300s %s %.40s",
+                                              program_of(step), run->restart.path,
+                                              number ? ", at step " : "", number ? number : ""));
     else if (step->start_count > 0 || step->settings->is_resumed)
         task_say(step->task,
                  "onward: %.60s has left no whole restart, so it starts from its beginning",

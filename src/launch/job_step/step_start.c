@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/guess.h"
 #include "base/job_step.h"
 #include "base/keeper_call.h"
+#include "base/message.h"
 #include "base/mounts.h"
 #include "base/sandbox.h"
 #include "host/rank/rank_setup.h"
@@ -17,7 +19,8 @@
 #include "launch/job_step/step_environment.h"
 #include "launch/job_step/step_line.h"
 #include "launch/outputs/transcript.h"
-#include "launch/programs/first_versions.h"
+#include "preload/files/first_versions.h"
+#include "store/inputs/inputs.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_completion.h"
@@ -25,7 +28,8 @@
 static const double first_search_s = 0.2, exit_limit_s = 5, last_write_s = 0.5, forward_s = 0.2;
 
 /* The launcher sets these for the ranks, after it has put the user's variables aside. */
-static const char *const passed_variables[] = {SANDBOX_VARIABLE, INPUTS_RULE_VARIABLE, NULL};
+static const char *const passed_variables[] = {SANDBOX_VARIABLE, INPUTS_RULE_VARIABLE,
+                                               GUESS_VARIABLE, NULL};
 
 static int name_folder(const struct job_step *step, int64_t number, char path[PATH_MAX],
                        struct error *error)
@@ -56,12 +60,11 @@ static int write_plan(const struct job_step *step, int64_t previous, struct erro
     for (uint32_t rank = 0; rank < layout->rank_count; rank++)
         json_array_append_new(ranks, json_string(layout->ranks[rank].name));
     json_t *plan = json_pack(
-        "{s:I, s:I, s:o, s:o, s:s?, s:s?, s:s?, s:I, s:b}", "number",
-        (json_int_t)step->record.number, "previous", (json_int_t)previous, "keepers", keepers,
-        "ranks", ranks, "rank_variable", step->settings->launcher->rank_variable, "size_variable",
+        "{s:I, s:I, s:o, s:o, s:s?, s:s?, s:s?, s:I}", "number", (json_int_t)step->record.number,
+        "previous", (json_int_t)previous, "keepers", keepers, "ranks", ranks, "rank_variable",
+        step->settings->launcher->rank_variable, "size_variable",
         step->settings->launcher->size_variable, "drill", getenv(SCRIPT_DRILL_VARIABLE), "rewound",
-        (json_int_t)rundir_read_rewind_at(rundir_path(task->settings->rundir)), "is_resumed",
-        previous > 0 && step->start_count == 0);
+        (json_int_t)rundir_read_rewind_at(rundir_path(task->settings->rundir)));
     int code = run_file_save(step->start.folder, "plan.json", plan, error);
     bool has_state = layout->rank_count > 0 || step_recipe_is_used(step);
     return code == ONWARD_OK && has_state ? step_start_shield(step, error) : code;
@@ -108,9 +111,12 @@ static char *list_nodes(const struct job_step *step, bool all)
 static void tell_renames(struct job_step *step, const struct texts *renames)
 {
     const char *pair = renames->at[0];
-    task_say(step->task, "onward: the line and its variables now name %s in the place of %.*s%s",
-             strchr(pair, '=') + 1, (int)strcspn(pair, "="), pair,
-             step->record.layout.node_count > 1 ? ", and so for each node that has moved" : "");
+    char old[HOSTS_NAME_BYTES];
+    snprintf(old, sizeof old, "%.*s", (int)strcspn(pair, "="), pair);
+    task_show_message(
+        step->task,
+        MESSAGE(HOST_RENAMED, "%s %s %s", strchr(pair, '=') + 1, old,
+                step->record.layout.node_count > 1 ? ", and so for each node that has moved" : ""));
 }
 
 static void add_mount(struct words *list, const char *path)
@@ -150,12 +156,15 @@ static struct texts take_first_versions(const struct job_step *step, const struc
                                         struct texts *environment)
 {
     struct texts words = {.lacks_memory = given->lacks_memory};
-    const char *first = getenv(FIRST_LIBRARIES_VARIABLE), *now = getenv("LD_LIBRARY_PATH");
+    char place[PATH_MAX];
+    const char *run = rundir_path(step->task->settings->rundir), *now = getenv("LD_LIBRARY_PATH");
+    bool has_changed = first_versions_find_libraries(run, place);
+    if (has_changed)
+        texts_set(environment, "LD_LIBRARY_PATH", "%s%s%s", place, now ? ":" : "", now ? now : "");
     for (uint32_t i = 0; i < given->count; i++)
         texts_add(&words, "%s",
-                  first_versions_find(step->task->settings->allotment->versions, given->at[i]));
-    if (first)
-        texts_set(environment, "LD_LIBRARY_PATH", "%s%s%s", first, now ? ":" : "", now ? now : "");
+                  has_changed ? first_versions_find_program(run, given->at[i], place)
+                              : given->at[i]);
     return words;
 }
 

@@ -8,7 +8,7 @@ enum { STEP_TURN_MS = 20 }; /* of a wait for the step's end */
 
 /* Starts the user's line, as step_nodes_choose has decided. */
 int step_start_begin(struct job_step *step, struct error *error);
-/* Lets the processes of the step outlive the batch system's signals (src/entry). */
+/* Lets the processes of the step outlive the batch system's signals (src/preload/entry). */
 int step_start_shield(const struct job_step *step, struct error *error);
 /* Kills the step on all hosts. With grace its processes first get SIGTERM, and time to exit. */
 void step_start_end(struct job_step *step, bool with_grace);

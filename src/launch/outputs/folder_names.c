@@ -1,9 +1,7 @@
 /* folder_names.c - see folder_names.h. */
 #include "launch/outputs/folder_names.h"
 
-#include <ctype.h>
 #include <errno.h>
-#include <ftw.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,12 +10,14 @@
 
 #include "base/clock.h"
 #include "base/file_facts.h"
+#include "base/guess.h"
+#include "base/path_traits.h"
 #include "base/say.h"
 #include "base/stream_files.h"
 #include "launch/outputs/line_files.h"
 #include "store/io/file.h"
 
-enum { DATE_DIGITS = 8, MOST_DEPTH = 32, MOST_LIST_BYTES = 1 << 20, CLOCK_SKEW_S = 5 };
+enum { MOST_DEPTH = 32, MOST_LIST_BYTES = 1 << 20, CLOCK_SKEW_S = 5 };
 
 static const double other_line_limit_s = 30, look_s = 0.02;
 
@@ -157,21 +157,6 @@ static bool is_older(const char *path, double begin_s)
     return folder_is_older(path, begin_s - CLOCK_SKEW_S);
 }
 
-static int has_data(const char *path, const struct stat *status, int kind, struct FTW *place)
-{
-    (void)path, (void)place;
-    return kind != FTW_D && (kind != FTW_F || status->st_size > 0);
-}
-
-bool folder_names_are_successive(const char *was, double was_begin_s, const char *is,
-                                 double is_begin_s)
-{
-    char old[PATH_MAX];
-    return realpath(was, old) && is_directory(old) && !is_older(old, was_begin_s) &&
-           is_directory(is) && !is_older(is, is_begin_s) &&
-           nftw(is, has_data, MOST_DEPTH, FTW_PHYS) == 0;
-}
-
 /* Returns false for a folder that other jobs may use too. Each name in between leads to the first
  * one, so that no chain of links grows. */
 static bool join(const struct folder_change *change, const char *was, const char *is)
@@ -187,7 +172,8 @@ static bool join(const struct folder_change *change, const char *was, const char
     }
     if ((realpath(new, other) && !strcmp(old, other)) || (!is_directory(new) && !change->has_ended))
         return true;
-    if (is_older(old, change->first_begin_s) || is_older(new, change->begin_s))
+    if ((is_older(old, change->first_begin_s) || is_older(new, change->begin_s)) &&
+        guess(GUESS_SHARED_FOLDER, old))
         return false;
     add_to_list(list, old, new);
     if (file_parent(other, sizeof other, new, NULL) != ONWARD_OK ||
@@ -196,14 +182,6 @@ static bool join(const struct folder_change *change, const char *was, const char
         !make_link(first, new))
         say("warning: some files of %.300s are not in %.300s: %s", was, is, strerror(errno));
     return true;
-}
-
-static int count_digits(const char *name, size_t length)
-{
-    int count = 0;
-    for (; length > 0 && name[length - 1] != '/'; length--)
-        count += isdigit((unsigned char)name[length - 1]) != 0;
-    return count;
 }
 
 /* Tries the paths from their last differing name on. Many jobs may share the folder of a day. */
@@ -218,7 +196,8 @@ static void join_deepest(const struct folder_change *change, const char *was, co
         snprintf(old, sizeof old, "%.*s", (int)(one += more), was);
         snprintf(new, sizeof new, "%.*s", (int)(other += more), is);
         bool is_last = !was[one] || !was[one + 1];
-        bool is_of_day = !is_last && count_digits(was, one) == DATE_DIGITS && is_directory(was);
+        bool is_of_day = !is_last && path_is(old, PATH_OF_DAY) && is_directory(was) &&
+                         guess(GUESS_SHARED_FOLDER, old);
         if (!is_of_day && join(change, old, new))
             return;
         if (is_last)

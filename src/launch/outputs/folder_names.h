@@ -15,10 +15,6 @@ struct folder_change {
     bool has_ended;
 };
 
-/* Returns whether both are folders, and neither is older than its allocation. The new one must hold
- * no data, since that might be the settings of another run. */
-bool folder_names_are_successive(const char *was, double was_begin_s, const char *is,
-                                 double is_begin_s);
 /* Does nothing unless the two texts are paths. A failure is a warning that names both. */
 void folder_names_join(const struct folder_change *change, const char *was, const char *is);
 /* Adds the book's changes to those that the task knows. */

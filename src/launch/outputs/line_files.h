@@ -5,7 +5,7 @@
 #include <limits.h>
 
 #include "base/job_files.h"
-#include "files/line.h"
+#include "preload/files/line.h"
 
 /* Writes the path of a name in RUN/files/job, and returns it. A path that is too long is "". */
 const char *line_files_path(char path[PATH_MAX], const char *run, const char *name);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "base/say.h"
 #include "store/rundir/rundir_request.h"
 
@@ -141,25 +142,15 @@ static void add_hosts(struct task *task, const struct hosts *list)
  * member is drained, since that choice is the operator's. */
 static void take_fewer(struct task *task, struct place *place, uint32_t slots)
 {
-    char text[PLACES_REASON_BYTES];
     uint32_t before = place->host.slots, least = task->settings->allotment->min_workers;
     bool is_needed = standing_of(task, place) == STANDING_LISTED &&
                      listed_slots(task, false) < before - slots + least;
-    if (is_needed)
-        snprintf(
-            text, sizeof text,
-            "host %.80s keeps its %u slots: with %u there would be room for fewer workers than "
-            "the minimum of %u (--min)",
-            place->host.name, before, slots, least);
-    else
-        snprintf(
-            text, sizeof text,
-            "host %.80s has %u slots instead of %u from the next start of mpirun on; until then "
-            "its members stay, unless they are drained (onward drain)",
-            place->host.name, slots, before);
     if (!is_needed)
         host_changes_set_slots(task, place, place->listed_slots = slots);
-    task_warn(task, text);
+    task_warn_message(
+        task, is_needed
+                  ? MESSAGE(SLOTS_KEPT, "%.80s %u %u %u", place->host.name, before, slots, least)
+                  : MESSAGE(SLOTS_CHANGED, "%.80s %u %u", place->host.name, slots, before));
 }
 
 /* Applies the changes of slot counts that add_hosts has not applied. */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/match.h"
+#include "base/path_traits.h"
 #include "base/process/captured_command.h"
 #include "launch/programs/find.h"
 
@@ -39,21 +40,19 @@ static const char *linker_of(const unsigned char *bytes, size_t size)
     return NULL;
 }
 
-/* Returns the dynamic linker's list of the program's libraries, or "". */
-static char *list_libraries(const char *linker, const char *path, const char *first_directory)
+/* Returns the dynamic linker's list of the program's libraries, or "". A start asks several times.
+ */
+static const char *list_libraries(const char *linker, const char *path)
 {
     static struct captured_result result;
-    char search[2 * PATH_MAX];
-    const char *users = getenv("LD_LIBRARY_PATH");
-    snprintf(search, sizeof search, "%s%s%s", first_directory ? first_directory : "",
-             users ? ":" : "", users ? users : "");
-    char *const usual[] = {(char *)linker, (char *)"--list", (char *)path, NULL};
-    char *const other[] = {
-        (char *)linker, (char *)"--library-path", search, (char *)"--list", (char *)path, NULL};
-    if (!linker ||
-        captured_run(first_directory ? other : usual, list_limit_s, &result, NULL) != ONWARD_OK)
-        result.output[0] = '\0';
-    return result.output;
+    static char listed[PATH_MAX];
+    char real[PATH_MAX];
+    char *const command[] = {(char *)linker, (char *)"--list", (char *)path, NULL};
+    if (!linker || !realpath(path, real))
+        return "";
+    if (strcmp(listed, real) != 0)
+        strcpy(listed, captured_run(command, list_limit_s, &result, NULL) == ONWARD_OK ? real : "");
+    return *listed ? result.output : "";
 }
 
 /* Returns MAP_FAILED for a file that cannot be read. */
@@ -77,7 +76,7 @@ static bool uses(const char *path, const char *library)
     if (bytes == MAP_FAILED)
         return false;
     bool is_used = memmem(bytes, size, library, strlen(library)) ||
-                   strstr(list_libraries(linker_of(bytes, size), path, NULL), library);
+                   strstr(list_libraries(linker_of(bytes, size), path), library);
     munmap(bytes, size);
     return is_used;
 }
@@ -94,8 +93,7 @@ bool library_is_linked_statically(const char *path)
 }
 
 /* The lines have the form "\tNAME => PATH (ADDRESS)". */
-void library_visit(const char *path, const char *first_directory, library_visitor *visit,
-                   void *context)
+void library_visit(const char *path, library_visitor *visit, void *context)
 {
     size_t size = 0;
     struct stat status;
@@ -104,7 +102,7 @@ void library_visit(const char *path, const char *first_directory, library_visito
     void *bytes = is_program ? map_file(path, &size) : MAP_FAILED;
     if (bytes == MAP_FAILED)
         return;
-    char *lines = strdup(list_libraries(linker_of(bytes, size), path, first_directory)), *rest;
+    char *lines = strdup(list_libraries(linker_of(bytes, size), path)), *rest;
     munmap(bytes, size);
     for (char *line = lines ? strtok_r(lines, "\t\n", &rest) : NULL; line;
          line = strtok_r(NULL, "\t\n", &rest)) {
@@ -117,16 +115,10 @@ void library_visit(const char *path, const char *first_directory, library_visito
     free(lines);
 }
 
-bool library_is_of_the_system(const char *path)
-{
-    static const char *const folders[] = {"/lib/", "/lib64/", "/usr/lib/", "/usr/lib64/", NULL};
-    return begins_with_any(path, folders);
-}
-
 bool library_is_users(const char *path)
 {
     struct stat status;
-    return !library_is_of_the_system(path) && !strstr(path, "/libonward") &&
+    return !path_is(path, PATH_SYSTEM_LIBRARY) && !strstr(path, "/libonward") &&
            !strstr(path, "-onward.so") && stat(path, &status) == 0 && status.st_uid == geteuid();
 }
 
@@ -145,13 +137,18 @@ static void compare(void *context, const char *name, const char *path)
 static bool loads_one_like(const char *path, const char *const *beginnings)
 {
     struct search search = {.beginnings = beginnings};
-    library_visit(path, NULL, compare, &search);
+    library_visit(path, compare, &search);
     return search.is_found;
 }
 
 bool library_of_mpi_is_used(const char *path)
 {
     return loads_one_like(path, (const char *const[]){"libmpi", NULL});
+}
+
+bool library_of_sanitizer_is_used(const char *path)
+{
+    return uses(path, "__asan_init") || uses(path, "__tsan_init");
 }
 
 bool library_of_own_mpi_is_used(const char *path)

@@ -17,17 +17,16 @@ char *const *library_find_mpich_block(char *const *words);
 bool library_keep_is_used(const char *path);
 /* Returns true for a program that loads a library of any MPI. */
 bool library_of_mpi_is_used(const char *path);
-/* The same for the Open MPI that a wheel brings along. */
+/* Returns true for a program with AddressSanitizer or ThreadSanitizer. */
+bool library_of_sanitizer_is_used(const char *path);
+/* Returns true for a program that loads the Open MPI that a wheel brings along. */
 bool library_of_own_mpi_is_used(const char *path);
 /* Returns true for a compiled program that loads no library at all. */
 bool library_is_linked_statically(const char *path);
 
-/* Visits the libraries that a program loads as it starts. They are sought in `first_directory`
- * before LD_LIBRARY_PATH, unless that is NULL. Any other file has no libraries. */
+/* Visits the libraries that a program loads as it starts. Any other file has no libraries. */
 typedef void library_visitor(void *context, const char *name, const char *path);
-void library_visit(const char *path, const char *first_directory, library_visitor *visit,
-                   void *context);
-bool library_is_of_the_system(const char *path);
+void library_visit(const char *path, library_visitor *visit, void *context);
 /* Returns true for a library that the user may rebuild. onward's own do not count. */
 bool library_is_users(const char *path);
 

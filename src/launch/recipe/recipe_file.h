@@ -1,4 +1,4 @@
-/* recipe_file.h - reads a recipe's YAML, and checks each key (doc/users/recipes.md).
+/* recipe_file.h - reads a recipe's YAML, and checks each key (doc/users/reference/recipes.md).
  *
  * The recipe comes back as JSON. A key that takes a list always has an array, also if the file has
  * one item without brackets. A signal has become its number. */

@@ -59,25 +59,33 @@ bool slurm_ask(char *const *command, double limit_s, struct captured_result *res
     return answered;
 }
 
-/* ask_field returns one squeue field of this job, or "" if squeue prints nothing. It returns NULL
+/* ask_of_job returns one squeue field of a job, or "" if squeue prints nothing. It returns NULL
  * if the query fails, with the reason in result.error_line. */
 static struct captured_result result;
-static const char *ask_field(const char *format)
+static const char *ask_of_job(const char *id, const char *format)
 {
-    char *const command[] = {(char *)"squeue",
-                             (char *)"-h",
-                             (char *)"-o",
-                             (char *)format,
-                             (char *)"-t",
-                             (char *)"all",
-                             (char *)"-j",
-                             (char *)slurm_job_name(),
-                             NULL};
+    char *const command[] = {(char *)"squeue", (char *)"-h", (char *)"-o",
+                             (char *)format,   (char *)"-t", (char *)"all",
+                             (char *)"-j",     (char *)id,   NULL};
     bool answered = slurm_ask(command, query_limit_s, &result);
     result.output[strcspn(result.output, "\n")] = '\0';
     if (!answered && strstr(result.error_line, "Invalid job id"))
         return "over";
     return answered ? result.output : NULL;
+}
+
+static const char *ask_field(const char *format)
+{
+    return ask_of_job(slurm_job_name(), format);
+}
+
+bool slurm_ask_has_ended(const char *id)
+{
+    static const char *const ends[] = {"over",      "COMPLETED", "FAILED",        "CANCELLED",
+                                       "TIMEOUT",   "NODE_FAIL", "OUT_OF_MEMORY", "DEADLINE",
+                                       "BOOT_FAIL", NULL};
+    const char *state = ask_of_job(id, "%T");
+    return state && is_one_of(state, ends);
 }
 
 const char *slurm_ask_state(void)

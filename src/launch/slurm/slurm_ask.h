@@ -15,6 +15,8 @@ bool slurm_ask(char *const *command, double limit_s, struct captured_result *res
 /* Returns the job's Slurm state, such as RUNNING, or "over" if Slurm has forgotten the job. Returns
  * NULL if the state is unknown. The text is valid until the next call. */
 const char *slurm_ask_state(void);
+/* Returns whether Slurm says that any job has ended, or has forgotten it. */
+bool slurm_ask_has_ended(const char *id);
 
 /* Returns when the job's time ends, in seconds since 1970, or "" if unknown. The text is valid
  * until the next call. */

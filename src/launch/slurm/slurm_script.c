@@ -287,6 +287,11 @@ static bool export_arguments(void)
     return is_known;
 }
 
+bool slurm_allows_requeue(void)
+{
+    return show_job() && *read_field("Requeue", " \n") != '0';
+}
+
 void slurm_prepare_requeue(void)
 {
     unsetenv(arguments_variable);

@@ -19,6 +19,7 @@ void slurm_restore_limit(double limit_s);
 void slurm_delay(double delay_s);
 void slurm_check_spare(void);
 void slurm_prepare_requeue(void);
+bool slurm_allows_requeue(void);
 bool slurm_ends_with_host(void);
 enum batch_preemption slurm_find_preemption(void);
 

@@ -4,10 +4,11 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "base/message.h"
 #include "base/say.h"
 #include "host/programs/health_check.h"
 #include "launch/follow/failure.h"
-#include "launch/programs/first_versions.h"
+#include "launch/programs/first_programs.h"
 #include "launch/supervise/rehearsal.h"
 #include "launch/supervise/rollback.h"
 #include "launch/supervise/supervision.h"
@@ -147,16 +148,14 @@ static void hand_on_progress(const struct supervision *s, bool is_standby)
                       s->monitor.disk.problem == 0);
 }
 
-static void warn(void *context, const char *text)
-{
-    task_warn(context, text);
-}
-
 void actions_check_inputs(struct supervision *s)
 {
-    first_versions_look(s->task.settings->allotment->versions,
-                        rundir_path(s->task.settings->rundir),
-                        (struct first_versions_listener){&s->task, warn});
+    char text[2 * VIEWER_LINE_BYTES];
+    if (first_programs_look(rundir_path(s->task.settings->rundir), text, sizeof text))
+        task_warn(&s->task, text);
+    if (first_programs_look_at_others(rundir_path(s->task.settings->rundir),
+                                      s->task.settings->inputs, text, sizeof text))
+        task_warn(&s->task, text);
 }
 
 /* Only mpirun gets ONWARD_INCARNATION, by which the keepers know the processes to kill. */
@@ -175,9 +174,8 @@ static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnat
         export_number("ONWARD_MIN_WORKERS", 1);
         export_number("ONWARD_ONLY_SAVES", 1);
     }
-    actions_check_inputs(s);
-    allotment->command.program =
-        first_versions_apply(allotment->versions, command.program, command.program_count);
+    if (s->task.starts.count > 0 || s->task.settings->keeps_first_versions)
+        actions_check_inputs(s);
     residents_prepare(&s->task, &allotment->command);
     export_number("ONWARD_INCARNATION", incarnation);
     export_number("ONWARD_START", ++s->task.starts.count);
@@ -263,7 +261,7 @@ static void drop(struct supervision *s, struct place *place, bool is_wanted)
     bool is_silent = link && link->agent.pid > 0 && !link->has_failed && !place->reason[0];
     bool never_spoke = link && link->agent.pid > 0 && !link->has_failed && !link->has_spoken;
     if (is_silent || never_spoke)
-        places_refuse(place, "does not answer");
+        places_refuse(place, "it ", "does not answer");
     if (task_host(&s->task, place)->share > 0 && link && link->has_spoken)
         cause_note_lost_host(&s->cause, place, is_silent);
     keepers_drop(&s->task.keepers, host, false);
@@ -288,11 +286,12 @@ static void give_back(struct supervision *s, const char *host)
     const struct batch_system *batch = batch_now();
     if (!batch || !batch->give_host)
         return;
-    if (batch->give_host(s->task.places, host, &error) == ONWARD_OK)
-        snprintf(text, sizeof text, "host %.100s was given back to %s", host, batch->name);
-    else
-        snprintf(text, sizeof text, "host %.100s could not be given back to %s: %.200s", host,
-                 batch->name, error.text);
+    if (batch->give_host(s->task.places, host, &error) == ONWARD_OK) {
+        task_warn_message(&s->task, MESSAGE(HOST_GIVEN_BACK, "%.100s %s", host, batch->name));
+        return;
+    }
+    snprintf(text, sizeof text, "host %.100s could not be given back to %s: %.200s", host,
+             batch->name, error.text);
     task_warn(&s->task, text);
 }
 
@@ -327,12 +326,10 @@ static void release(struct supervision *s, struct place *place, bool is_confirme
 
 static void go_on_without(struct supervision *s, const struct place *place)
 {
-    char text[PLACES_REASON_BYTES];
-    snprintf(text, sizeof text, "host %.80s was lost: the task goes on without it",
-             place->host.name);
+    const struct user_message *message = MESSAGE(HOST_LEFT_OUT, "%.80s", place->host.name);
     s->task.result->hosts_lost++;
-    task_warn(&s->task, text);
-    task_notify(&s->task, "host-lost", text, place->host.name, s->task.watch.status.step);
+    task_warn_message(&s->task, message);
+    task_notify(&s->task, "host-lost", message->text, place->host.name, s->task.watch.status.step);
 }
 
 /* If the task ends here, its last message names the hosts that failed. */
@@ -366,11 +363,12 @@ static void show_waiting(struct supervision *s, const char *text, bool is_new)
 static void tell_waiting(struct supervision *s, uint32_t members)
 {
     char text[160];
-    snprintf(text, sizeof text,
-             "only %u worker%s fit on the hosts that answer, expected at least %u: waiting %g s",
-             members, members == 1 ? "" : "s", s->task.supervisor.policy.min_workers,
+    snprintf(text, sizeof text, "%.120s: waiting %g s",
+             MESSAGE(FEW_FIT, "%u %s %u", members, members == 1 ? "" : "s",
+                     s->task.supervisor.policy.min_workers)
+                 ->text,
              s->task.supervisor.policy.wait_s);
-    task_say(&s->task, "%s", text);
+    task_show(&s->task, MESSAGE_WAITING_FOR_HOSTS, text);
     show_waiting(s, text, true);
 }
 

@@ -7,12 +7,11 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "base/match.h"
+#include "base/message.h"
 #include "base/portable.h"
 #include "base/say.h"
 #include "launch/follow/event.h"
 #include "launch/follow/failure.h"
-#include "launch/follow/rank_words.h"
 #include "store/checkpoint/flush.h"
 #include "store/rundir/run_file.h"
 
@@ -115,8 +114,8 @@ static void describe_gone(const struct cause *cause, char *text, size_t text_byt
     const struct process_exit *culprit = find_culprit(cause, OUTCOME_GONE);
     child_describe(&cause->monitor->mpirun->child, how, sizeof how);
     if (mpirun_lost_host(cause->monitor->mpirun))
-        snprintf(how, sizeof how, "it lost its daemon on host %.100s",
-                 mpirun_lost_host(cause->monitor->mpirun));
+        snprintf(how, sizeof how, "%.159s",
+                 MESSAGE(DAEMON_LOST, "%.100s", mpirun_lost_host(cause->monitor->mpirun))->text);
     if (!has_lost_host(cause))
         ranks_describe(&cause->monitor->plain->ranks, rank, sizeof rank);
     if (*rank)
@@ -124,9 +123,9 @@ static void describe_gone(const struct cause *cause, char *text, size_t text_byt
     else if (culprit)
         exits_describe(culprit, -1, -1, text, text_bytes);
     else if (cause->task->watch.seen)
-        snprintf(text, text_bytes, "mpirun went down (%s)", how);
+        snprintf(text, text_bytes, "%.400s", MESSAGE(MPIRUN_DOWN, "%s", how)->text);
     else
-        snprintf(text, text_bytes, "mpirun ended (%s) before the program opened its task", how);
+        snprintf(text, text_bytes, "%.400s", MESSAGE(MPIRUN_EARLY_END, "%s", how)->text);
 }
 
 static void describe_silence(const struct cause *cause, char *text, size_t text_bytes)
@@ -134,8 +133,8 @@ static void describe_silence(const struct cause *cause, char *text, size_t text_
     char late[256];
     monitor_describe_late(cause->monitor, late, sizeof late);
     if (cause->task->watch.seen)
-        snprintf(text, text_bytes, "the controller was silent for %g s",
-                 monitor_silent_limit_s(cause->task));
+        snprintf(text, text_bytes, "%.400s",
+                 MESSAGE(CONTROLLER_SILENT, "%g", monitor_silent_limit_s(cause->task))->text);
     else
         snprintf(
             text, text_bytes,
@@ -191,7 +190,7 @@ bool cause_tell_failure(const struct cause *cause, char *text, size_t text_bytes
     else if (!has_lost_host(cause) && !cause->yield->is_told && cause->script.wish == WISH_NONE)
         is_named = rank_ends_describe(&cause->ends, whole, sizeof whole);
     json_decref(lost);
-    rank_words(whole, text, text_bytes);
+    snprintf(text, text_bytes, "%.*s", (int)text_bytes - 1, whole);
     run_file_mend_text(text);
     return is_named;
 }
@@ -303,13 +302,14 @@ struct aftermath cause_weigh(struct cause *cause)
 bool cause_blame_spare(struct cause *cause, struct aftermath *aftermath)
 {
     struct job_step *step = cause->job_step;
-    const char *how = event_text(json_array_get(cause->ends.told, 0), "how");
+    const json_t *end = json_array_get(cause->ends.told, 0);
+    const char *how = event_text(end, "how");
     if (!*how && step->exit_status != 0 && step->exit_status != 128 + SIGKILL &&
         step->exit_status != 128 + SIGTERM)
         how = cause->task->cut_off;
-    bool is_own_restart = aftermath->is_wanted && !begins_with(how, "raised");
+    bool is_own_restart = aftermath->is_wanted && event_message(end) != MESSAGE_END_RAISED;
     if (!step->settings || !*how || is_own_restart || cause->task->supervisor.stop.is_asked ||
-        begins_with(how, "was killed") || cause->ends.kills || cause->lost_host[0] ||
+        failure_is_kill(end) || cause->ends.kills || cause->lost_host[0] ||
         cause->had_lost_daemon || step->wish == JOB_STEP_TIMED_OUT ||
         !step_nodes_doubt_spare(step, how, aftermath->step,
                                 aftermath->is_bad_input || aftermath->is_aborted))
@@ -423,11 +423,12 @@ static void end_stuck(struct cause *cause)
     losses_describe(&cause->monitor->losses, cause->task->settings->rundir, budget->best_step,
                     losses, sizeof losses);
     if (cause->task->settings->plain || step_recipe_is_used(cause->job_step))
-        snprintf(why, sizeof why, "no new restart file was written in %d incarnations",
-                 budget->stuck);
+        snprintf(why, sizeof why, "no new restart file was written in %d %ss", budget->stuck,
+                 message_text(MESSAGE_START_NOUN));
     else
-        snprintf(why, sizeof why, "no step was completed after step %lld in %d incarnations%s%s",
-                 (long long)budget->best_step, budget->stuck, *losses ? ", " : "", losses);
+        snprintf(why, sizeof why, "no step was completed after step %lld in %d %ss%s%s",
+                 (long long)budget->best_step, budget->stuck, message_text(MESSAGE_START_NOUN),
+                 *losses ? ", " : "", losses);
     fail(cause, cause->text, why);
     snprintf(why, sizeof why, "no step was completed after step %lld in %d starts",
              (long long)budget->best_step, budget->stuck);
@@ -443,9 +444,11 @@ static void end_too_few(struct cause *cause)
         cause_describe_with_hosts(cause, why, sizeof why, NULL);
     else if (!cause->has_named_hosts)
         places_reasons(task->places, why, REASONS_BYTES);
-    snprintf(text, sizeof text,
-             "only %u worker%s fit on the hosts that answer, expected at least %u%s%s", members,
-             members == 1 ? "" : "s", task->supervisor.policy.min_workers, *why ? "; " : "", why);
+    snprintf(text, sizeof text, "%.120s%s%s",
+             MESSAGE(FEW_FIT, "%u %s %u", members, members == 1 ? "" : "s",
+                     task->supervisor.policy.min_workers)
+                 ->text,
+             *why ? "; " : "", why);
     end_result(task, EXIT_TOO_FEW, "failed", text);
     if (task->supervisor.starts > 0)
         tell_end(cause, "too few hosts are left for the ranks");
@@ -459,12 +462,12 @@ static void refuse_start(struct task *task)
     for (uint32_t i = 0; i < task->places->count; i++)
         usable += !task->places->list[i].reason[0];
     places_reasons(task->places, reasons, sizeof reasons);
-    error_set(
-        &task->error, ONWARD_ERR_INPUT,
-        "%.120s: %s%s%u of %u hosts can be used, with room for %u worker%s: expected room for "
-        "at least %u (--min)",
-        task->settings->hosts_where, reasons, *reasons ? "; " : "", usable, task->places->count,
-        members, members == 1 ? "" : "s", task->supervisor.policy.min_workers);
+    error_set(&task->error, ONWARD_ERR_INPUT, "%.120s: %s%s%u of %u hosts can be used, %s",
+              task->settings->hosts_where, reasons, *reasons ? "; " : "", usable,
+              task->places->count,
+              MESSAGE(ROOM_FOR_FEW, "%u %s %u", members, members == 1 ? "" : "s",
+                      task->supervisor.policy.min_workers)
+                  ->text);
 }
 
 /* Ends the task with the controller's reason, and adds any repeated losses at the last step. */
@@ -611,9 +614,7 @@ static void conclude(struct cause *cause, enum task_ending ending)
 
 void cause_announce_saving(struct cause *cause)
 {
-    task_say(
-        cause->task,
-        "the task cannot go on: mpirun starts once more, so that its programs save their step");
+    task_show(cause->task, MESSAGE_SAVING_START, message_text(MESSAGE_SAVING_START));
     if (cause->task->supervisor.stop.ending != ENDING_NONE)
         conclude(cause, cause->task->supervisor.stop.ending);
 }

@@ -1,8 +1,6 @@
 /* diagnosis.c - see diagnosis.h. */
 #include "launch/supervise/diagnosis.h"
 
-#include <signal.h>
-
 #include "base/outage.h"
 #include "base/say.h"
 #include "launch/follow/event.h"
@@ -11,26 +9,13 @@
 /* A line of the output explains a failure only if that follows so soon. */
 static const double recent_s = 10;
 
-static bool is_own_end(int exit_status, int signal)
-{
-    if (signal)
-        return signal == SIGSEGV || signal == SIGABRT || signal == SIGBUS || signal == SIGFPE ||
-               signal == SIGILL;
-    return exit_status != 0 && exit_status != 128 + SIGKILL && exit_status != 128 + SIGTERM;
-}
-
 /* `ended` is from notice_name_end. */
 static void take(struct diagnosis *diagnosis, const char *ended, const char *error)
 {
-    char name[32];
-    int status = 0;
-    bool is_own = sscanf(ended, "exit status %3d", &status) == 1 && is_own_end(status, 0);
-    for (int signal = 1; signal < SIGRTMIN && !is_own; signal++) {
-        notice_name_end(0, signal, name, sizeof name);
-        is_own = !strcmp(name, ended) && is_own_end(0, signal);
-    }
+    struct notice end = notice_read_end(ended);
     uint64_t signature = XXH64(error, strlen(error), XXH64(ended, strlen(ended), 0));
-    *diagnosis = (struct diagnosis){.is_taken = true, .is_own = is_own, .signature = signature};
+    *diagnosis = (struct diagnosis){
+        .is_taken = true, .is_own = notice_is_own_end(&end), .signature = signature};
 }
 
 /* A resident program reports its exceptions by itself, and the members end the task for them. */
@@ -95,7 +80,7 @@ static struct diagnosis find_in_setup(const struct monitor *monitor, int errno_v
     const struct process_exit *first = exits_first(&monitor->detector.exits);
     const struct notice *end = first ? &first->notice : &(struct notice){.exit_status = 0};
     bool is_reported = monitor->task->supervisor.run.outcome == OUTCOME_ENDED;
-    bool is_own = is_own_end(end->exit_status, end->signal) && end->request != NOTICE_REPEAT;
+    bool is_own = notice_is_own_end(end) && end->request != NOTICE_REPEAT;
     return (struct diagnosis){
         .is_own = is_reported ? errno_value != 0
                               : is_own && (errno_value != 0 || end->exit_status != EXIT_USAGE),

@@ -56,7 +56,7 @@ static void end(struct flush *flush)
 
 /* The rules are those of a restore. Copies from before the newest checkpoint's incarnation or a
  * rewind do not count, nor do those that a script has failed to come back to
- * (fixed_ranks/retries.h). */
+ * (fixed_ranks/member/retries.h). */
 static void find_newest_saved(struct flush *flush)
 {
     struct checkpoint_entry *entries = NULL;

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/match.h"
+#include "base/message.h"
 #include "launch/follow/event.h"
 #include "launch/pool/host_changes.h"
 #include "launch/task/residents.h"
@@ -129,14 +130,22 @@ static bool enforce(struct health *health, uint32_t i, int32_t culprit_pid)
     return true;
 }
 
+static void show_quarantine(struct task *task, const char *line, const char *advice)
+{
+    char text[2 * HEALTH_LINE_BYTES];
+    snprintf(text, sizeof text, "%s%s%s%s",
+             task->settings->has_fixed_ranks ? "" : "warning: ", line, *advice ? "; " : "", advice);
+    task_show(task, MESSAGE_QUARANTINE, text);
+}
+
 static void announce(struct health *health, uint32_t i)
 {
     struct task *task = health->task;
     char line[HEALTH_LINE_BYTES];
     json_t *entry = encode(health, i);
-    task_warn(task, health_record_describe(entry, line));
-    if (task->watch.events_fd < 0) /* Between two mpiruns, the log's new lines are not shown. */
-        task_say(task, "warning: %s", line);
+    task_warn_message(task, MESSAGE(QUARANTINE, "%s", health_record_describe(entry, line)));
+    if (!task->watch.is_on) /* Between two mpiruns, the log's new lines are not shown. */
+        show_quarantine(task, line, "");
     task_notify(task, "quarantine", line, event_text(entry, "host"), event_number(entry, "step"));
     json_decref(entry);
 }
@@ -326,10 +335,10 @@ static void inherit(struct health *health, json_t *entry, const struct place *an
                                 .score = json_number_value(json_object_get(entry, "score")),
                                 .count = (uint32_t)event_number(entry, "count")};
     if (json_is_true(json_object_get(entry, "quarantined")))
-        task_say(health->task, "warning: %s; %s", health_record_describe(entry, line),
-                 enforce(health, (uint32_t)(suspect - health->blame.suspects), 0)
-                     ? "`onward undrain' uses it again"
-                     : "it is used all the same, since too few workers would be left");
+        show_quarantine(health->task, health_record_describe(entry, line),
+                        enforce(health, (uint32_t)(suspect - health->blame.suspects), 0)
+                            ? "`onward undrain' uses it again"
+                            : message_text(MESSAGE_QUARANTINE_UNUSED));
 }
 
 /* Takes over the list's suspects, and keeps the others for a later answer or launcher. */
@@ -354,19 +363,17 @@ void health_note_answer(struct health *health, uint32_t host)
     health->survived_daemon = lost;
     if (before.at_s > 0 && before.host == host && lost.at_s < before.at_s + repeat_limit_s)
         accuse(health, health->task->places->list[host].host.name, EVIDENCE_PROOF, NULL,
-               "mpirun lost its daemon there twice, though the host answers");
+               message_text(MESSAGE_DAEMON_LOST_TWICE));
 }
 
 /* SIGKILL and SIGTERM come from outside, also where a wrapper makes an exit status of them. A
  * resident program reports its exceptions by itself. */
 static bool has_failed(const json_t *lost)
 {
-    const char *ended = event_text(lost, "ended");
-    int status;
-    if (sscanf(ended, "exit status %3d", &status) == 1)
-        return !json_object_get(lost, "relay_pid") && status != 0 && status != 128 + SIGKILL &&
-               status != 128 + SIGTERM;
-    return begins_with(ended, "SIG") && strcmp(ended, "SIGKILL") && strcmp(ended, "SIGTERM");
+    struct notice end = notice_read_end(event_text(lost, "ended"));
+    if (end.signal)
+        return end.signal != SIGKILL && end.signal != SIGTERM;
+    return !json_object_get(lost, "relay_pid") && notice_is_own_end(&end);
 }
 
 static enum evidence_kind weigh_loss(struct health *health, const json_t *lost, char *text,
@@ -376,10 +383,11 @@ static enum evidence_kind weigh_loss(struct health *health, const json_t *lost, 
     const char *ended = event_text(lost, "ended");
     snprintf(key, sizeof key, "hang %lld", event_number(lost, "pid"));
     if (json_object_del(health->explained, key) == 0) {
-        snprintf(text, text_bytes, "a worker hung");
+        snprintf(text, text_bytes, "%s hung", message_text(MESSAGE_A_WORKER));
         return EVIDENCE_FAILURE;
     }
-    snprintf(text, text_bytes, "a worker died%s%s", *ended ? " of " : "", ended);
+    snprintf(text, text_bytes, "%s died%s%s", message_text(MESSAGE_A_WORKER), *ended ? " of " : "",
+             ended);
     if (has_failed(lost))
         return EVIDENCE_FAILURE;
     const json_t *joined = json_object_get(health->explained, name_process(lost, "member", key));

@@ -303,7 +303,7 @@ static bool take_host(struct leadership *leadership, const json_t *entry, bool h
         leadership->suspect = host + 1;
     place->host.slots = place->listed_slots = (uint32_t)slots;
     place->is_shunned = json_is_true(json_object_get(entry, "shunned"));
-    places_refuse(place, "does not answer");
+    places_refuse(place, "it ", "does not answer");
     task_tell(task, (struct supervisor_event){.type = SUPERVISOR_HOST_LISTED,
                                               .host = host,
                                               .count = (uint32_t)slots,

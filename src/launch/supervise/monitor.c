@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/process.h"
 #include "base/say.h"
 
@@ -190,9 +191,9 @@ static void look_for_stopped(struct monitor *monitor, double now_s)
         return;
     gethostname(host, sizeof host - 1);
     snprintf(text, sizeof text,
-             "mpirun (process %d on host %s) was stopped for %g s before the task had opened, and "
+             "%.128s was stopped for %g s before the task had opened, and "
              "was killed",
-             pid, host, monitor->task->settings->detect_s);
+             MESSAGE(MPIRUN, "%d %s", pid, host)->text, monitor->task->settings->detect_s);
     if (kill(pid, SIGKILL) == 0)
         task_warn(monitor->task, text);
 }
@@ -258,11 +259,10 @@ static const double told_after_s = 1, calm_s = 3;
 
 static void tell_recovery(struct monitor *monitor)
 {
-    char text[VIEWER_LINE_BYTES];
-    snprintf(text, sizeof text, "%s can be written again; for %.0f s it could not be: %s",
-             rundir_path(monitor->task->settings->rundir),
-             monitor->disk.bad_s - monitor->disk.since_s, strerror(monitor->disk.problem));
-    task_warn(monitor->task, text);
+    task_warn_message(monitor->task,
+                      MESSAGE(DISK_BACK, "%s %.0f %s", rundir_path(monitor->task->settings->rundir),
+                              monitor->disk.bad_s - monitor->disk.since_s,
+                              strerror(monitor->disk.problem)));
 }
 
 /* Returns the errno of the last status write, or 0 if that write succeeded. */
@@ -323,7 +323,7 @@ int monitor_find_unrecorded_end(const struct monitor *monitor, char *text, size_
         return -1;
     int status = find_exit_status(&monitor->detector.exits);
     snprintf(text, text_bytes, "%s, and %.400s cannot be written to record it: %s",
-             status == EXIT_RESUMABLE ? "all members ended in order"
+             status == EXIT_RESUMABLE ? message_text(MESSAGE_ALL_ENDED)
                                       : "the program failed, as its output tells",
              rundir_path(monitor->task->settings->rundir), strerror(monitor->disk.problem));
     return status;

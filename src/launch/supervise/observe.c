@@ -11,8 +11,10 @@
 #include <unistd.h>
 
 #include "base/match.h"
+#include "base/message.h"
 #include "base/say.h"
 #include "launch/follow/event.h"
+#include "launch/follow/guesses.h"
 #include "launch/follow/prometheus.h"
 #include "launch/pool/host_changes.h"
 #include "launch/supervise/rollback.h"
@@ -246,6 +248,7 @@ static void read_evidence(struct supervision *s)
         else
             take_evidence_file(s, path, entry->d_name);
     closedir(folder);
+    guesses_log(s->task.settings->rundir, s->task.watch.status.step);
 }
 
 /* Only the launcher knows how a lost process ended. It adds that to the event, so that every report
@@ -319,7 +322,9 @@ static void take_event(void *context, const json_t *logged)
         add_end(s, event);
     }
     /* A replacement starts without a new mpirun. After the end, nobody would show the warning. */
-    if (!strcmp(what, "lost") && supervisor_is_running(&s->task.supervisor))
+    bool is_restart =
+        !strcmp(what, "epoch") && s->task.starts.count > 1; /* An edit may be that young. */
+    if ((!strcmp(what, "lost") || is_restart) && supervisor_is_running(&s->task.supervisor))
         actions_check_inputs(s);
     /* Timing comes first, because the line for an epoch shows how long the relaunch took. */
     monitor_see_event(&s->monitor, event);
@@ -335,7 +340,7 @@ static void take_event(void *context, const json_t *logged)
     detector_event(&s->monitor.detector, event);
     rank_ends_take_event(&s->cause.ends, &s->task, event);
     /* The members write no checkpoint of a code with a recipe, whose stop has a line of its own. */
-    if (!step_recipe_is_used(&s->job_step) || !strstr(event_text(event, "text"), "(--end-time)"))
+    if (!step_recipe_is_used(&s->job_step) || event_message(event) != MESSAGE_END_TIME)
         monitor_show_event(&s->monitor, event);
     if (!strcmp(what, "epoch"))
         tell_if_anew(s, event);
@@ -418,7 +423,7 @@ static void look_for_lost_daemons(struct supervision *s)
         if (task_host(&s->task, place)->state != HOST_WORKING || place->is_local ||
             !detector_lost_host(&s->monitor.detector, name))
             continue;
-        places_refuse(place, "was lost");
+        places_refuse(place, NULL, "was lost");
         tell_of_host(s, SUPERVISOR_HOST_FAILED, task_host_index(&s->task, place));
     }
 }
@@ -446,7 +451,7 @@ static void look_for_failure(struct supervision *s, bool is_gone, bool lingers)
         task_tell_outcome(&s->task, OUTCOME_CUT_OFF);
     if (lingers &&
         clock_now_s() > s->monitor.timing.leaves_until_s) /* A slow reader may take output. */
-        task_cut_off(&s->task, OUTCOME_CUT_OFF, "all ranks ended, and mpirun did not");
+        task_cut_off(&s->task, OUTCOME_CUT_OFF, message_text(MESSAGE_MPIRUN_LINGERS));
     if (monitor_is_silent(&s->monitor))
         task_tell_outcome(&s->task, OUTCOME_SILENT);
 }

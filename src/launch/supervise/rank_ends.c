@@ -5,14 +5,11 @@
 
 #include "launch/follow/event.h"
 #include "launch/follow/failure.h"
-#include "store/rundir/run_file.h"
 
-static void add(json_t **list, int64_t rank, const char *host, const char *ended, const char *error)
+static void add(json_t **list, const json_t *news, json_t *how)
 {
-    char how[FAILURE_BYTES];
-    failure_how(ended, error, how, sizeof how);
     *list = *list ? *list : json_array();
-    failure_add_end(*list, rank, host, run_file_mend_text(how));
+    failure_add_end(*list, event_number(news, "rank"), event_text(news, "host"), how);
 }
 
 static bool has_host(const json_t *list, const char *host)
@@ -39,15 +36,15 @@ void rank_ends_take_event(struct rank_ends *ends, const struct task *task, const
                                 event_text(kill, "how"));
     } else if (!strcmp(event_text(event, "event"), "lost") && *event_text(event, "host") &&
                !(task->settings->job_step && has_host(ends->told, event_text(event, "host")))) {
-        add(&ends->told, event_number(event, "rank"), event_text(event, "host"),
-            is_vague ? "" : ended, "");
+        add(&ends->told, event, failure_how(is_vague ? "" : ended, "", ""));
     }
 }
 
 void rank_ends_take_call(struct rank_ends *ends, const json_t *call)
 {
-    add(&ends->told, event_number(call, "rank"), event_text(call, "host"),
-        event_text(call, "ended"), event_text(call, "text"));
+    add(&ends->told, call,
+        failure_how(event_text(call, "ended"), event_text(call, "text"),
+                    event_text(call, "raised")));
 }
 
 bool rank_ends_describe(const struct rank_ends *ends, char *text, size_t text_bytes)
@@ -69,14 +66,14 @@ void rank_ends_describe_hosts(const struct task *task, const json_t *names, char
     for (size_t i = 0; i < json_array_size(names); i++) {
         const char *name = json_string_value(json_array_get(names, i));
         const struct place *place = places_find(task->places, name);
-        const char *reason = place ? strstr(place->reason, ": ") : NULL;
+        const char *reason = place && *place->reason ? place->clause : "";
         json_t *ranks = json_array();
         for (uint32_t k = 0; knows_ranks && k < members.count; k++)
             if (members.list[k].rank >= 0 &&
                 places_find(task->places, members.list[k].host) == place)
                 json_array_append_new(ranks, json_integer(members.list[k].rank));
         json_array_append_new(hosts, json_pack("{s:s, s:o, s:o*}", "host", name, "ranks", ranks,
-                                               "reason", json_string(reason ? reason + 2 : "")));
+                                               "reason", json_string(reason)));
     }
     failure_of_hosts(hosts, text, text_bytes);
     json_decref(hosts);

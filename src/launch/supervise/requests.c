@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "base/say.h"
 #include "launch/batch/batch.h"
 #include "launch/follow/event.h"
@@ -74,8 +75,10 @@ static void describe_change(const struct task *task, char *text, size_t text_byt
         add_names(task, &words, STANDING_LISTED, HOST_IDLE,
                   supervisor->refill.is_asked ? "come" : "return");
     if (words.used == 0)
-        words_add(&words, "%u of %u members are missing, and none can be spawned",
-                  supervisor_missing_members(supervisor), supervisor_fitting_members(supervisor));
+        words_add(&words, "%s",
+                  MESSAGE(MEMBERS_MISSING, "%u %u", supervisor_missing_members(supervisor),
+                          supervisor_fitting_members(supervisor))
+                      ->text);
 }
 
 /* Only workers hold the state. Without one on a host of the next mpirun, the state would be lost.

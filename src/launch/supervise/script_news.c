@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "launch/follow/event.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/script_record.h"
@@ -81,8 +82,10 @@ json_t *script_news_take(struct script_news *news, struct task *task, const json
         return take_error(news, task, call, is_outage);
     if (is_unsaved || !strcmp(what, "warning"))
         warn_once(news, task, text);
-    else if (!strcmp(what, "remark"))
-        task_say(task, "onward: %s", text);
+    else if (!strcmp(what, "unchecked"))
+        task_show(task, MESSAGE_RESTORE_UNCHECKED, message_text(MESSAGE_RESTORE_UNCHECKED));
+    else if (!strcmp(what, "message"))
+        task_log_warning(task, json_incref(json_object_get(call, "event")));
     else if (!strcmp(what, "restart"))
         note_wish(news, WISH_RESTART, text);
     else if (!strcmp(what, "end"))

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/keeper_call.h"
+#include "base/message.h"
 #include "base/say.h"
 #include "host/leftovers.h"
 #include "host/programs/health_check.h"
@@ -192,9 +193,7 @@ static void close_parts(struct supervision *s)
     watch_end(&s->task.watch);
     watch_end(&s->next_watch);
     if (s->parting.unconfirmed[0])
-        task_say(&s->task,
-                 "onward: no answer from %s: what may be left of the task there was not ended",
-                 s->parting.unconfirmed);
+        task_show_message(&s->task, MESSAGE(HOST_UNCONFIRMED, "%s", s->parting.unconfirmed));
     if (!s->leadership.has_left)
         prometheus_write(s->task.settings->rundir,
                          *s->task.result->state ? s->task.result->state : NULL);

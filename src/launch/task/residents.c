@@ -9,6 +9,7 @@
 
 #include "base/keeper_call.h"
 #include "host/programs/programs.h"
+#include "preload/files/first_versions.h"
 
 /* mpirun starts ranks without a daemon on the host that it takes for its own. */
 static const struct link *find_own_link(const struct task *task)
@@ -79,6 +80,12 @@ static json_t *list_environment(const struct task *task, uint32_t host)
     json_t *list = channel_list_variables();
     for (uint32_t i = 0; i < task->settings->variables->count; i++)
         add(list, task->settings->variables->at[i]);
+    const char *library = getenv(FIRST_VERSIONS_PRELOAD_VARIABLE),
+               *users = texts_get(task->settings->variables, "LD_PRELOAD");
+    users = users ? users : getenv("LD_PRELOAD");
+    if (library &&
+        path_format(text, "LD_PRELOAD=%s%s%s", users ? users : "", users ? ":" : "", library))
+        add(list, text);
     snprintf(text, sizeof text, "ONWARD_START=%lld",
              (long long)task->starts.count + (task->supervisor.state == TASK_WARMING));
     add(list, text);

@@ -29,22 +29,24 @@ struct supervise_settings {
     struct rundir *rundir;       /* already claimed by the caller */
     int64_t incarnation;         /* the incarnation of that claim */
     int64_t max_restarts;
-    double detect_s;         /* a member or host that is silent for longer is taken for dead */
-    double hang_s;           /* time limit for a worker's step; see beats.h */
-    double wait_s;           /* how long to wait for hosts if there are too few */
-    double outage_s;         /* how long an outage is waited out */
-    double start_s;          /* how long a start may show no work; see monitor.h */
-    double stop_s;           /* time limit for the task to accept a stop request */
-    double settle_s;         /* time limit for mpirun to exit after the task has ended */
-    double grace_s;          /* Extends settle_s so that the members' children can exit. */
-    double end_time_s;       /* the job's end in seconds since 1970, or 0 if unknown */
-    const char *hostfile;    /* the host file to watch for changes, or NULL */
-    const char *hosts_where; /* where the hosts were named: --hosts, or the file's name */
-    const char *begins;      /* a line to print once the hosts have answered, or NULL */
-    bool respawns;           /* Lost members are replaced. */
-    bool has_commands;       /* A restart loses running commands, so refills need a request. */
-    bool waits_for_members;  /* The task does no work while members are missing. */
-    bool has_fixed_ranks;    /* The user knows ranks, and neither workers nor members. */
+    double detect_s;             /* a member or host that is silent for longer is taken for dead */
+    double hang_s;               /* time limit for a worker's step; see beats.h */
+    double wait_s;               /* how long to wait for hosts if there are too few */
+    double outage_s;             /* how long an outage is waited out */
+    double start_s;              /* how long a start may show no work; see monitor.h */
+    double stop_s;               /* time limit for the task to accept a stop request */
+    double settle_s;             /* time limit for mpirun to exit after the task has ended */
+    double grace_s;              /* Extends settle_s so that the members' children can exit. */
+    double end_time_s;           /* the job's end in seconds since 1970, or 0 if unknown */
+    const char *hostfile;        /* the host file to watch for changes, or NULL */
+    const char *hosts_where;     /* where the hosts were named: --hosts, or the file's name */
+    const char *begins;          /* a line to print once the hosts have answered, or NULL */
+    bool respawns;               /* Lost members are replaced. */
+    bool has_commands;           /* A restart loses running commands, so refills need a request. */
+    bool waits_for_members;      /* The task does no work while members are missing. */
+    const struct inputs *inputs; /* as they were at this start, or NULL */
+    bool keeps_first_versions;   /* No person has begun this launcher's start. */
+    bool has_fixed_ranks;        /* The user knows ranks, and neither workers nor members. */
     struct {
         bool give_back;          /* hosts that are drained go back to Slurm */
         struct node_range nodes; /* of --grow */

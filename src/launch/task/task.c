@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/process/child.h"
-#include "launch/follow/rank_words.h"
 #include "launch/task/notify.h"
 
 void task_tell(struct task *task, struct supervisor_event event)
@@ -63,15 +63,34 @@ void task_say(struct task *task, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    task->settings->viewer->warning(task->settings->viewer->context, text);
+    task_show(task, MESSAGE_NONE, text);
+}
+
+void task_show(struct task *task, enum message_id id, const char *text)
+{
+    task->settings->viewer->warning(task->settings->viewer->context, text, message_use(id));
+}
+
+void task_show_message(struct task *task, const struct user_message *message)
+{
+    task_show(task, message->id, message->text);
+}
+
+void task_log_warning(struct task *task, json_t *extra)
+{
+    rundir_event(task->settings->rundir, "warning", task->watch.status.epoch,
+                 task->watch.status.step, extra, NULL);
+    json_decref(extra);
+}
+
+void task_warn_message(struct task *task, const struct user_message *message)
+{
+    task_log_warning(task, rundir_encode_message(message));
 }
 
 void task_warn_of_host(struct task *task, const char *host, const char *text)
 {
-    json_t *extra = json_pack("{s:s, s:s*}", "text", text, "host", host);
-    rundir_event(task->settings->rundir, "warning", task->watch.status.epoch,
-                 task->watch.status.step, extra, NULL);
-    json_decref(extra);
+    task_log_warning(task, json_pack("{s:s, s:s*}", "text", text, "host", host));
 }
 
 void task_warn(struct task *task, const char *text)
@@ -88,11 +107,8 @@ void task_cut_off(struct task *task, enum outcome outcome, const char *reason)
 void task_notify(const struct task *task, const char *event, const char *text, const char *hosts,
                  int64_t step)
 {
-    char reworded[2 * VIEWER_LINE_BYTES];
-    rank_words(text, reworded, sizeof reworded);
     notify_tell(task->settings->notify,
-                &(struct notification){event, task->settings->has_fixed_ranks ? reworded : text,
-                                       hosts, step, .exit_code = -1});
+                &(struct notification){event, text, hosts, step, .exit_code = -1});
 }
 
 /* A request that cannot be read or moved away fails on every call, so its error is reported only

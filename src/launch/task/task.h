@@ -3,6 +3,7 @@
 #ifndef LAUNCH_TASK_H
 #define LAUNCH_TASK_H
 
+#include "base/message.h"
 #include "base/words.h"
 #include "core/supervisor/supervisor.h"
 #include "launch/batch/batch.h"
@@ -53,7 +54,12 @@ bool task_is_waiting(const struct task *task);
 
 /* Shows a line to the user, without logging it. */
 void task_say(struct task *task, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Writes a warning to the event log. */
+/* The same for a message, whose ID decides how the user of fixed ranks gets it. */
+void task_show(struct task *task, enum message_id id, const char *text);
+void task_show_message(struct task *task, const struct user_message *message);
+/* These write a warning to the event log. The first releases the event's keys. */
+void task_log_warning(struct task *task, json_t *extra);
+void task_warn_message(struct task *task, const struct user_message *message);
 void task_warn(struct task *task, const char *text);
 /* Logs a warning about a host that an operator named, since the operator may be waiting for an
  * answer. host is NULL if the warning concerns no host. */

@@ -6,6 +6,7 @@
 #ifndef RUNTIME_CONTROL_H
 #define RUNTIME_CONTROL_H
 
+#include "base/message.h"
 #include "runtime/controller/control_calls.h"
 #include "runtime/controller/control_change.h"
 #include "runtime/controller/control_commit.h"
@@ -49,6 +50,7 @@ struct control {
     char worker_warning[WARNING_BYTES];
     struct control_timers timers;
     int64_t fed_us;             /* when the core got its last event */
+    int64_t resumed_us;         /* when its newest long pause ended; 0: it had none */
     struct {                    /* the hosts */
         json_t *host_index;     /* made by control_index_hosts() */
         bool hosts_changed;     /* the hosts differ from the launcher's list */
@@ -120,5 +122,6 @@ void control_feed(struct onward *ow, struct controller_event event);
 /* Sends an order to every member; with workers_only, just to the workers. */
 void control_order(struct onward *ow, struct message message, bool workers_only);
 void control_warn(struct onward *ow, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void control_tell(struct onward *ow, const struct user_message *message);
 
 #endif

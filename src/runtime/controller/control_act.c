@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/message.h"
 #include "base/say.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
@@ -16,9 +17,14 @@ void control_warn(struct onward *ow, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    control_event(ow, "warning", json_pack("{s:s}", "text", text));
+    control_tell(ow, MESSAGE(NONE, "%s", text));
+}
+
+void control_tell(struct onward *ow, const struct user_message *message)
+{
+    control_event(ow, "warning", rundir_encode_message(message));
     if (!getenv("ONWARD_INCARNATION")) /* No launcher shows the log. */
-        say("warning: %s", text);
+        say("warning: %s", message->text);
 }
 
 void control_order(struct onward *ow, struct message message, bool workers_only)
@@ -33,9 +39,7 @@ void control_order(struct onward *ow, struct message message, bool workers_only)
     }
 }
 
-/* `text` has WARNING_BYTES. */
-static void tell_steps_lost(const struct onward *ow, const struct controller_action *action,
-                            char *text)
+static void tell_steps_lost(struct onward *ow, const struct controller_action *action)
 {
     struct copy_id set;
     char limit[96] = "";
@@ -45,11 +49,10 @@ static void tell_steps_lost(const struct onward *ow, const struct controller_act
         snprintf(limit, sizeof limit,
                  "; the shards outlast the loss of %d host%s at once (--host-failures)", (int)hosts,
                  hosts == 1 ? "" : "s");
-    snprintf(
-        text, WARNING_BYTES,
-        "%s%u complete steps are done again, from %sstep %lld: no copy of a newer state is left%s",
-        control_knows_reached_step(ow) ? "" : "at least ", action->count,
-        limit[0] && action->step > 0 ? "the checkpoint of " : "", (long long)action->step, limit);
+    control_tell(ow, MESSAGE(STEPS_LOST, "%s %u %s %lld %s",
+                             control_knows_reached_step(ow) ? "" : "at least ", action->count,
+                             limit[0] && action->step > 0 ? "the checkpoint of " : "",
+                             (long long)action->step, limit));
 }
 
 static void note(struct onward *ow, const struct controller_action *action)
@@ -63,33 +66,25 @@ static void note(struct onward *ow, const struct controller_action *action)
             return; /* the steps of a gang are seconds, and its script has the state */
         if (control_went_back(ow))
             return; /* the workers have logged the reason */
-        tell_steps_lost(ow, action, text);
-        break;
+        tell_steps_lost(ow, action);
+        return;
     case NOTE_SPARE_WORKERS:
         if (ow->options.service) /* a farm may well have fewer commands than workers */
             return;
-        snprintf(text, sizeof text,
-                 "%u members stay spare: there are fewer subtasks, or a lower "
-                 "--max, than workers",
-                 action->count);
-        break;
+        control_tell(ow, MESSAGE(SPARE_MEMBERS, "%u", action->count));
+        return;
     case NOTE_CHECKPOINT_MISSED:
-        snprintf(text, sizeof text,
-                 "the checkpoint of step %lld came too late for member %u; it "
-                 "is taken at a later step",
-                 (long long)action->step, action->member);
-        break;
+        control_tell(ow,
+                     MESSAGE(CHECKPOINT_LATE, "%lld %u", (long long)action->step, action->member));
+        return;
     case NOTE_CHECKPOINT_FAILED:
         snprintf(text, sizeof text,
                  "the checkpoint of step %lld failed, %u in a row; it is tried again later",
                  (long long)action->step, action->count);
         break;
     case NOTE_END_TIME:
-        snprintf(
-            text, sizeof text,
-            "%u s are left of the time of the job (--end-time): a checkpoint, and then the end",
-            action->count);
-        break;
+        control_tell(ow, MESSAGE(END_TIME, "%u", action->count));
+        return;
     case NOTE_WAITING:
         snprintf(text, sizeof text,
                  "%s: %u of at least %u workers (%s) are left: waiting up to %u s for programs "
@@ -106,9 +101,9 @@ static void note(struct onward *ow, const struct controller_action *action)
     case NOTE_SPAWN_FAILED:
         if (control_lacks_slots(ow)) /* spawn.c has logged the reason */
             return;
-        snprintf(text, sizeof text, "%u spawned workers did not come; tried again later",
-                 action->count);
-        break;
+        control_tell(
+            ow, MESSAGE(SPAWN_UNJOINED, "%u %s", action->count, "did not come; tried again later"));
+        return;
     default:
         snprintf(text, sizeof text, "note %u of step %lld", action->note, (long long)action->step);
         break;

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/background.h"
+#include "base/message.h"
 #include "runtime/controller/control.h"
 #include "store/checkpoint/checkpoint_ragged.h"
 #include "store/checkpoint/slab.h"
@@ -147,9 +148,9 @@ static bool states_agree(struct onward *ow, const struct message *message)
     }
     if (message->state_sum == attempt->state_sum)
         return true;
-    control_warn(
-        ow, "checkpoint of step %lld: it is not taken, since the workers hold different states",
-        (long long)message->step);
+    control_warn(ow,
+                 "checkpoint of step %lld: it is not taken, since the %ss hold different states",
+                 (long long)message->step, message_text(MESSAGE_WORKER_NOUN));
     attempt->differing_number = message->attempt;
     control_order(ow, (struct message){.kind = ORDER_COMPARE}, true);
     control_feed(ow,

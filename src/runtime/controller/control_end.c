@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
 #include "store/rundir/rundir_completion.h"
@@ -43,8 +44,9 @@ static int record_completion(struct onward *ow, struct error *error)
     int code = rundir_check_fence(control->rundir, error);
     if (code == ONWARD_OK && control->attempt.differing_number == control->attempt.number)
         return error_set(error, ONWARD_ERR_GAVE_UP,
-                         "the final state is not saved, since the workers hold different states: "
-                         "each has to update a replicated array alike");
+                         "the final state is not saved, since the %ss hold different states: "
+                         "each has to update a replicated array alike",
+                         message_text(MESSAGE_WORKER_NOUN));
     return code != ONWARD_OK ? code
                              : error_set(error, ONWARD_ERR_STOPPED,
                                          "the final state could not be written to %s; make room "
@@ -129,14 +131,14 @@ static void end_for_need(struct onward *ow, uint8_t reason, uint32_t least)
 
 void control_give_up(struct onward *ow, const struct controller_action *action)
 {
-    static const char *const reasons[] = {
-        [GIVE_UP_TOO_FEW] = "fewer workers are left than the minimum (--min)",
+    const char *const reasons[] = {
+        [GIVE_UP_TOO_FEW] = message_text(MESSAGE_BELOW_MINIMUM),
         [GIVE_UP_STOPPED] = "stopped as asked; it can be resumed",
-        [GIVE_UP_NO_PROGRESS] = "no step was completed by several lineups in a row",
+        [GIVE_UP_NO_PROGRESS] = message_text(MESSAGE_NO_PROGRESS),
         [GIVE_UP_BUDGET] = "the budget of restarts is used up",
         [GIVE_UP_END_TIME] = "stopped before the end of its time; it can be resumed",
         [GIVE_UP_NO_STATE] = "no whole copy of the state is left anywhere",
-        [GIVE_UP_STATE_ON_HOSTS] = "no worker that has the newest state is left",
+        [GIVE_UP_STATE_ON_HOSTS] = message_text(MESSAGE_STATE_ON_LOST_HOSTS),
     };
     uint8_t reason = action->reason;
     uint32_t least = controller_get_policy(ow->control->core)->min_workers;

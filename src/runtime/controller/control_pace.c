@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "base/words.h"
 #include "core/pace/pace.h"
 #include "runtime/controller/control.h"
@@ -110,7 +111,8 @@ static void slow_event_log(struct onward *ow, const struct pace *pace,
     if (action->type == PACE_RETURN) {
         words_add(&words, "member %u (host %s)", action->member, host);
     } else {
-        words_add(&words, "worker %u (member %u, host %s)", action->rank, action->member, host);
+        words_add(&words, "%s",
+                  MESSAGE(WORKER_MEMBER, "%u %u %s", action->rank, action->member, host)->text);
         json_object_set_new(event, "rank", json_integer(action->rank));
         json_object_set_new(event, "factor", json_real(action->factor));
         json_object_set_new(event, "subtasks", json_integer(action->range.count));

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
 #include "store/rundir/rundir_completion.h"
@@ -90,7 +91,9 @@ static void pass_over(struct onward *ow, const struct change_report *reports, in
     struct control *control = ow->control;
     const struct change_report *damaged = find_failure(reports, count, ONWARD_ERR_CORRUPT);
     const struct change_report *any = damaged ? damaged : find_failure(reports, count, ONWARD_OK);
-    const char *why = any ? any->warning : "a worker was lost as it read it";
+    char lost[64];
+    snprintf(lost, sizeof lost, "%s was lost as it read it", message_text(MESSAGE_A_WORKER));
+    const char *why = any ? any->warning : lost;
     control_warn(ow, "the checkpoint of step %lld is passed over: %.255s",
                  (long long)control->saved.bad_step, why);
     if (damaged && !control_is_fenced(ow))

@@ -1,6 +1,7 @@
 /* control_status.c - see control_status.h. */
 #include "runtime/controller/control_status.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -25,22 +26,31 @@ static int64_t end_us(const struct onward *ow)
     return left_s > 0 ? now_us + (int64_t)(left_s * 1e6) : now_us > 0 ? now_us : 1;
 }
 
+/* A batch system extends the limit of a job that it has suspended. The launcher needs a moment to
+ * learn that, and the stop's reserve has room for it. */
+enum { PAUSE_US = 5000000, NEWS_US = 3000000 };
+
+/* Right after a pause, the request may be from before it. */
 void control_move_end(struct onward *ow, double end_time_s)
 {
-    double far_s = clock_since_1970_s() + max_end_s / 2;
-    ow->options.end_time_s = end_time_s < far_s ? end_time_s : far_s;
+    control_excuse_pause(ow, clock_ns() / 1000);
+    double now_s = clock_since_1970_s(), far_s = now_s + max_end_s / 2;
+    int64_t left_us = ow->control->resumed_us + NEWS_US - clock_ns() / 1000;
+    int64_t stop_us = controller_get_interval(ow->control->core).stop_us;
+    int64_t reserve_us = stop_us > 0 && end_us(ow) > stop_us ? end_us(ow) - stop_us : 0;
+    if (ow->control->resumed_us > 0 && left_us > 0)
+        end_time_s = fmax(end_time_s, now_s + (double)(left_us + reserve_us) / 1e6);
+    ow->options.end_time_s = fmin(end_time_s, far_s);
     control_feed(ow, (struct controller_event){.type = EVENT_TICK, .end_us = end_us(ow)});
 }
 
-/* A batch system extends the limit of a job that it has suspended. The launcher needs a moment to
- * learn that, and the stop's reserve has room for it. */
 void control_excuse_pause(struct onward *ow, int64_t now_us)
 {
-    enum { PAUSE_US = 5000000, NEWS_US = 3000000 };
     int64_t fed_us = ow->control->fed_us;
     ow->control->fed_us = now_us;
     if (fed_us == 0 || now_us - fed_us < PAUSE_US || ow->role.rank >= 0)
         return; /* A controller that is also a worker pauses for each of its steps. */
+    ow->control->resumed_us = now_us;
     int64_t stop_us = controller_get_interval(ow->control->core).stop_us;
     if (stop_us > fed_us && stop_us < now_us + NEWS_US)
         ow->options.end_time_s += (double)(now_us + NEWS_US - stop_us) / 1e6;

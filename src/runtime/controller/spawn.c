@@ -5,12 +5,10 @@
  * so the next controller never spawns. The launcher must then restart the task to add workers. In a
  * change, where too few are left to go on, the newcomers are waited for, within a bound.
  *
- * Open MPI 5.0.7 limits what is possible. Spawns on the controller's host work any number of times.
- * A first spawn onto another host kills an mpirun daemon, and the job, one time in four; a second
- * always does. A spawn onto a host outside the job (PMIX_ADD_HOST) hangs or is the last that works.
- * If one of several processes spawned in one call is lost, no process can join any more. The
- * controller therefore fills only its own host's slots, one at a time. For other hosts, the
- * launcher makes an orderly restart (core/supervisor/plan.c). */
+ * The runtime limits what is possible (doc/developers/open-mpi.md). With PRRTE 3 only spawns on the
+ * controller's host work. PRRTE 5 also reaches the other hosts that mpirun started with. For any
+ * further host, the launcher makes an orderly restart (core/supervisor/plan.c). If one of several
+ * processes spawned in one call is lost, no process can join any more, so a call spawns one. */
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>
@@ -21,6 +19,9 @@
 
 #include "base/background.h"
 #include "base/clock.h"
+#include "base/first_versions.h"
+#include "base/match.h"
+#include "base/message.h"
 #include "base/process.h"
 #include "base/spawned.h"
 #include "core/place.h"
@@ -69,12 +70,14 @@ static void watch_newcomer(void *argument)
         kill(getpid(), SIGKILL);
 }
 
-/* Starts the watching thread. If it cannot start, the slower watchdog still bounds the spawn. */
-static void newcomer_watch_begin(struct newcomer_watch *watch, const char *path)
+/* Starts the watching thread. It cannot see a process on another host. Without the thread, the
+ * slower watchdog still bounds the spawn. */
+static void newcomer_watch_begin(struct newcomer_watch *watch, const char *path, bool is_remote)
 {
     *watch = (struct newcomer_watch){.is_over = false};
     snprintf(watch->path, sizeof watch->path, "%s", path);
-    if (background_begin(&watch->task, BACKGROUND_NORMAL, watch_newcomer, watch, NULL) != ONWARD_OK)
+    if (is_remote ||
+        background_begin(&watch->task, BACKGROUND_NORMAL, watch_newcomer, watch, NULL) != ONWARD_OK)
         atomic_store(&watch->is_over, true);
 }
 
@@ -90,7 +93,7 @@ static void newcomer_watch_end(struct newcomer_watch *watch)
 enum {
     NEWCOMER_LIMIT_S = 120,
     IN_CHANGE_LIMIT_S = 20,
-    MAX_REFUSALS = 3,
+    MAX_FAILURES = 3,
     LOOK_NS = 5000000,
     SPAWN_AFTER_NS = 1000000000,
     STALE_ANSWER_NS = 1000000000,
@@ -197,7 +200,7 @@ static json_t *count_slots_used(const struct onward *ow, const struct controller
     return table;
 }
 
-enum reach { OWN_HOST, ANY_HOST };
+enum reach { OWN_HOST, REACHED_HOSTS, ANY_HOST };
 
 struct usage {
     const struct onward *ow;
@@ -205,14 +208,33 @@ struct usage {
     json_t *table; /* result of count_slots_used() */
 };
 
+/* Keeps spawns away from this host whenever it has no member: it may be dead then, or drained. */
+static void doubt_host(struct onward *ow, const char *host)
+{
+    char key[PLACE_NAME_BYTES];
+    struct spawns *spawns = &ow->control->spawns;
+    if (!spawns->doubted_hosts)
+        spawns->doubted_hosts = json_object();
+    json_object_set_new_nocheck(spawns->doubted_hosts, place_key(host, key), json_true());
+}
+
+void control_note_used_hosts(struct onward *ow)
+{
+    for (uint32_t i = 0; getenv(REMOTE_SPAWNS_VARIABLE) && i < ow->seats.count; i++)
+        doubt_host(ow, ow->seats.list[i].host);
+}
+
 static uint32_t slots_used(const void *context, const char *name)
 {
     const struct usage *usage = context;
+    const struct onward *ow = usage->ow;
     char key[PLACE_NAME_BYTES];
-    const char *host = control_listed_host(usage->ow, name);
-    if (!usage->table || (usage->reach == OWN_HOST && !place_same_host(usage->ow->host, host)))
-        return UINT32_MAX;
-    return (uint32_t)json_integer_value(json_object_get(usage->table, place_key(host, key)));
+    const char *host = control_listed_host(ow, name);
+    const json_t *used = json_object_get(usage->table, place_key(host, key));
+    bool is_reached = usage->reach == ANY_HOST || place_same_host(ow->host, host) ||
+                      (usage->reach == REACHED_HOSTS && getenv(REMOTE_SPAWNS_VARIABLE) &&
+                       (used || !json_object_get(ow->control->spawns.doubted_hosts, key)));
+    return usage->table && is_reached ? (uint32_t)json_integer_value(used) : UINT32_MAX;
 }
 
 /* Finds up to `wanted` free slots on one host. drain may be NULL. Returns false if the list of
@@ -233,26 +255,24 @@ static bool has_free_slot(const struct onward *ow, enum reach reach)
     return !*ow->options.hosts || (find_slots(ow, reach, NULL, 1, &place) && place.count > 0);
 }
 
-/* Counts free slots on the controller's host only, since spawns reach no other. Without a host list
- * no free slot is known, so the result is 0. */
+/* Without a host list no free slot is known, so the result is 0. */
 uint32_t control_slots_after_drain(const struct onward *ow, const struct controller_event *request)
 {
     struct placement place;
     uint32_t min_workers = controller_get_policy(ow->control->core)->min_workers;
-    if (!*ow->options.hosts || !find_slots(ow, OWN_HOST, request, min_workers, &place))
+    if (!*ow->options.hosts || !find_slots(ow, REACHED_HOSTS, request, min_workers, &place))
         return 0;
     return place.count;
 }
 
-/* Counts the spawns in a row that returned an error. From MAX_REFUSALS on, control_is_barred()
- * tells the launcher. The controller keeps trying, in case there is no launcher. */
-static void count_refusals(struct onward *ow, bool is_refused)
+/* From MAX_FAILURES on, control_is_barred() tells the launcher. The controller keeps trying, in
+ * case there is no launcher. */
+void control_count_spawn(struct onward *ow, bool has_joined)
 {
-    uint32_t *refusals = &ow->control->spawns.refusals;
-    *refusals = is_refused ? *refusals + 1 : 0;
-    if (*refusals == MAX_REFUSALS)
-        control_warn(ow, "MPI has refused to spawn several times in a row: it is asked more and "
-                         "more seldom, and members come when mpirun starts again");
+    uint32_t *failures = &ow->control->spawns.failures;
+    *failures = has_joined ? 0 : *failures + 1;
+    if (*failures == MAX_FAILURES)
+        control_tell(ow, MESSAGE(SPAWNS_REFUSED, "%u", *failures));
 }
 
 int64_t control_present_count(const struct onward *ow)
@@ -265,29 +285,37 @@ int64_t control_present_count(const struct onward *ow)
  * this, so it must be cheap. */
 static bool is_far_alone(const struct onward *ow)
 {
-    return control_present_count(ow) < control_slot_count(ow, "") && !has_free_slot(ow, OWN_HOST) &&
-           has_free_slot(ow, ANY_HOST);
+    return control_present_count(ow) < control_slot_count(ow, "") &&
+           !has_free_slot(ow, REACHED_HOSTS) && has_free_slot(ow, ANY_HOST);
 }
 
-static int choose_place(const struct onward *ow, struct placement *place, struct error *error)
+/* The controller's own host comes first, since it is known to live. */
+static int choose_place(const struct onward *ow, struct placement *place, bool *is_remote,
+                        struct error *error)
 {
     const char *hosts = ow->options.hosts;
     if (!find_slots(ow, OWN_HOST, NULL, 1, place))
         return error_set(error, ONWARD_ERR_INPUT, "hosts '%.200s': expected NAME:SLOTS,...", hosts);
-    if (place->count > 0)
+    *is_remote = place->count == 0;
+    if (place->count > 0 || (find_slots(ow, REACHED_HOSTS, NULL, 1, place) && place->count > 0))
         return ONWARD_OK;
-    return error_set(error, ONWARD_ERR_LIMIT, "%s",
-                     is_far_alone(ow) ? "MPI cannot spawn onto other hosts than the controller's: "
-                                        "members come there when mpirun starts again"
-                                      : "no slot is free on any host");
+    if (!is_far_alone(ow))
+        return error_set(error, ONWARD_ERR_LIMIT, "no slot is free on any host");
+    return error_set(error, ONWARD_ERR_LIMIT, "%s: members come there when mpirun starts again",
+                     getenv(REMOTE_SPAWNS_VARIABLE)
+                         ? "only hosts that have failed have a free slot"
+                         : "MPI cannot spawn onto other hosts than the controller's");
 }
 
-/* Spawns the program if it is executable. MPI's own check sees only the onward-rank wrapper. */
+/* Spawns the program if it is executable. MPI's own check sees only the onward-rank wrapper, which
+ * runs the first version of a program that was built anew. */
 static int spawn_program(struct onward *ow, const struct command *command,
                          const struct transport_spawn *spawn, const struct open_news *news,
                          struct error *error)
 {
-    if (access(command->program, X_OK) != 0)
+    bool has_copy = *command->parent && getenv(FIRST_VERSIONS_VARIABLE) &&
+                    ends_with(command->program, " (deleted)");
+    if (!has_copy && access(command->program, X_OK) != 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", command->program);
     return transport_spawn(ow->transport, spawn, news, sizeof *news, error);
 }
@@ -302,9 +330,21 @@ static int spawn_at(struct onward *ow, const struct command *command, const stru
     spawn->count = ow->control->spawns.newcomer_count = place->count;
     spawn->host = *place->hosts ? place->hosts : NULL;
     int code = spawn_program(ow, command, spawn, news, error);
-    count_refusals(ow, code != ONWARD_OK);
+    if (code != ONWARD_OK)
+        control_count_spawn(ow, false);
     free(news);
     return code;
+}
+
+/* MPI gives no reason, and the usual one is a host that has died unnoticed. */
+static int give_up_host(struct onward *ow, const struct placement *place, struct error *error)
+{
+    char name[PLACE_NAME_BYTES] = "";
+    uint32_t slots;
+    const char *hosts = place->hosts;
+    place_next_host(&hosts, name, &slots);
+    doubt_host(ow, control_listed_host(ow, name));
+    return error_set(error, ONWARD_ERR_MPI, "mpirun cannot start a process on host %s", name);
 }
 
 static int start_newcomers(struct onward *ow, struct error *error)
@@ -314,6 +354,7 @@ static int start_newcomers(struct onward *ow, struct error *error)
     struct command *command = malloc(sizeof *command);
     char environment[TRANSPORT_INFO_BYTES], path[PROGRAM_BYTES];
     struct newcomer_watch watch;
+    bool is_remote = false;
     int code = command ? read_command(command, error)
                        : error_set(error, ONWARD_ERR_MEMORY, "no memory to spawn");
     if (code == ONWARD_OK)
@@ -321,14 +362,16 @@ static int start_newcomers(struct onward *ow, struct error *error)
     if (code == ONWARD_OK)
         code = write_environment(path, environment, sizeof environment, error);
     if (code == ONWARD_OK)
-        code = choose_place(ow, &place, error);
+        code = choose_place(ow, &place, &is_remote, error);
     if (code == ONWARD_OK) {
         spawn.program = *command->parent ? command->parent : command->program;
         spawn.arguments = command->arguments;
         spawn.environment = environment;
-        newcomer_watch_begin(&watch, path);
+        newcomer_watch_begin(&watch, path, is_remote);
         code = spawn_at(ow, command, &place, &spawn, error);
         newcomer_watch_end(&watch);
+        if (code == ONWARD_ERR_MPI && is_remote)
+            code = give_up_host(ow, &place, error);
     }
     free(command);
     return code;
@@ -374,7 +417,8 @@ static void start_ordered(struct onward *ow)
     control->spawns.lacks_slots = code == ONWARD_ERR_LIMIT;
     if (code != ONWARD_OK) {
         if (!is_old_news)
-            control_warn(ow, "spawn of %u worker%s: %s", count, count == 1 ? "" : "s", error.text);
+            control_tell(
+                ow, MESSAGE(SPAWN_FAILED, "%u %s %s", count, count == 1 ? "" : "s", error.text));
         tell_result(ow, false);
         return;
     }
@@ -409,9 +453,9 @@ void control_look_at_newcomers(struct onward *ow)
     if (state == NEWCOMERS_READY) {
         tell_result(ow, true);
     } else if (state != NEWCOMERS_PREPARE || clock_ns() > control->spawns.deadline_ns) {
-        control_warn(ow, "%u spawned workers %s", count,
-                     state == NEWCOMERS_PREPARE ? "were not ready in time"
-                                                : "died before they joined");
+        control_tell(ow, MESSAGE(SPAWN_UNJOINED, "%u %s", count,
+                                 state == NEWCOMERS_PREPARE ? "were not ready in time"
+                                                            : "died before they joined"));
         tell_result(ow, false);
     }
 }
@@ -430,7 +474,7 @@ void control_inherit_spawn(struct onward *ow)
 bool control_is_barred(const struct onward *ow)
 {
     return !controller_get_policy(ow->control->core)->can_spawn ||
-           ow->control->spawns.refusals >= MAX_REFUSALS || is_far_alone(ow);
+           ow->control->spawns.failures >= MAX_FAILURES || is_far_alone(ow);
 }
 
 bool control_awaits_workers(const struct onward *ow)

@@ -1,6 +1,8 @@
 /* handle.c - see handle.h. */
+#define _GNU_SOURCE 1 /* RTLD_DEFAULT, before glibc 2.36 */
 #include "runtime/member/handle.h"
 
+#include <dlfcn.h>
 #include <stdio.h>
 
 uint64_t handle_type_bytes(int type)
@@ -34,4 +36,15 @@ struct saved_place handle_place(const struct onward *ow)
 void handle_await_disk(void)
 {
     sleep_ns(duration_ns(1));
+}
+
+void handle_end_setup(void)
+{
+    static bool has_ended;
+    void (*end)(void) = NULL;
+    if (!has_ended)
+        *(void **)&end = dlsym(RTLD_DEFAULT, "onward_files_end_first_inputs");
+    has_ended = true;
+    if (end)
+        end();
 }

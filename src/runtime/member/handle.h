@@ -105,4 +105,7 @@ struct saved_place handle_place(const struct onward *ow);
 /* Pauses before a failed read is tried once more, since a disk's error may be transient. */
 void handle_await_disk(void);
 
+/* Tells a preloaded libonward-files that later reads are live (preload/files/first_inputs.h). */
+void handle_end_setup(void);
+
 #endif

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
 #include "store/checkpoint/slab.h"
@@ -535,9 +536,9 @@ static int judge(struct onward *ow, const struct bringing *bringing)
         bringing->found != expected_elements(ow))
         return error_set(&ow->error, ONWARD_ERR_INPUT,
                          "local copies of step %lld: the parts that the program describes for %u "
-                         "workers lack elements; %s",
+                         "%ss lack elements; %s",
                          (long long)bringing->plan->state.step, bringing->plan->state.shard_count,
-                         advice);
+                         message_text(MESSAGE_WORKER_NOUN), advice);
     return ONWARD_OK;
 }
 

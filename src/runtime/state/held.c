@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "runtime/state/state.h"
 #include "store/io/hash.h"
 
@@ -165,9 +166,10 @@ void held_tell_difference(struct onward *ow)
     uint32_t count = local_copy_count(copy);
     if (count > 1)
         snprintf(more, sizeof more, " (or one of %u more there)", count - 1);
-    error_set(&ow->error, ONWARD_ERR_CORRUPT,
-              "%.120s%s: other members hold other bits of step %lld", local_copy_path(copy), more,
-              (long long)local_copy_id(copy).step);
+    error_set(&ow->error, ONWARD_ERR_CORRUPT, "%s",
+              MESSAGE(OTHER_BITS, "%.120s %s %lld", local_copy_path(copy), more,
+                      (long long)local_copy_id(copy).step)
+                  ->text);
     worker_note_warning(ow, ow->error.text);
     unread_note(ow, ONWARD_ERR_CORRUPT, ow->error.text);
 }

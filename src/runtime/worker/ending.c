@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/fault.h"
 #include "runtime/member/marks.h"
@@ -116,10 +117,10 @@ static void leave_before_start(struct onward *ow, const char *call)
 static void leave_step(struct onward *ow, const char *call)
 {
     char text[WARNING_BYTES];
-    snprintf(
-        text, sizeof text,
-        "worker %d of %d called %s in step %lld, before onward_next said that the task is over",
-        ow->role.rank, ow->role.size, call, (long long)ow->complete_step);
+    snprintf(text, sizeof text,
+             "%s %d of %d called %s in step %lld, before onward_next said that the task is over",
+             message_text(MESSAGE_WORKER_NOUN), ow->role.rank, ow->role.size, call,
+             (long long)ow->complete_step);
     onward_give_up(ow, ONWARD_ERR_ORDER, text);
 }
 

@@ -19,9 +19,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/process.h"
 #include "mpi/sum_exchange.h"
+#include "mpi/yielding.h"
 #include "runtime/controller/control.h"
 #include "runtime/state/slots.h"
 #include "runtime/verify/verify.h"
@@ -143,6 +145,8 @@ void sums_opened(struct onward *ow)
     sum_expect_crowd(ow->worker->sums.sum,
                      ow->occupant.is_relay || (sched_getaffinity(0, sizeof cores, &cores) == 0 &&
                                                here > CPU_COUNT(&cores)));
+    /* A bound worker's own cores say nothing of the others' cores. */
+    yielding_expect_crowd(ow->occupant.is_relay || here > sysconf(_SC_NPROCESSORS_ONLN));
 }
 
 void sums_start(struct onward *ow)

@@ -139,7 +139,7 @@ static void describe(struct inputs *inputs, json_t *entry, const char *role, con
 {
     set(inputs, entry, "role", json_string(role));
     inputs->summed_bytes += content_describe(entry, path, most_summed_bytes - inputs->summed_bytes);
-    json_t *file = json_pack("[o, o]", json_copy(entry), json_string_nocheck(path));
+    json_t *file = json_pack("[o, o, O]", json_copy(entry), json_string_nocheck(path), entry);
     inputs->has_failed |= json_array_append_new(inputs->described, file) != 0;
 }
 
@@ -251,6 +251,12 @@ void inputs_trust_words(struct inputs *inputs)
 {
     if (inputs)
         inputs->trusts_words = true;
+}
+
+void inputs_know_first_versions(struct inputs *inputs, struct inputs_first_versions first)
+{
+    if (inputs)
+        inputs->first = first;
 }
 
 void inputs_add_text(struct inputs *inputs, const char *word)

@@ -48,16 +48,25 @@ void inputs_add_standard_input(struct inputs *inputs);
 /* Lets the words of the command differ from the stored ones. Their files are still compared. */
 void inputs_trust_words(struct inputs *inputs);
 
+/* A change of a file with a first version is an edit, and never the task's output. */
+struct inputs_first_versions {
+    bool (*has)(const void *context, const char *path);
+    const void *context;
+    bool are_used; /* The start gets those versions, so such a file counts as unchanged. */
+};
+void inputs_know_first_versions(struct inputs *inputs, struct inputs_first_versions first);
+
 /* Visits the files that have been added. `entry` has their contents as in content.h, and lives as
  * long as the inputs. */
 typedef void inputs_visitor(void *context, const char *word, const char *path, const json_t *entry);
 void inputs_visit_files(const struct inputs *inputs, inputs_visitor *visit, void *context);
 
 struct inputs_verdict {
-    bool is_changed;   /* the stored state is not of these inputs */
-    bool lacks_output; /* a file that the task has written is not there */
-    char changes[400]; /* what has changed, in words */
-    char remarks[400]; /* differences with which the task goes on, or "" */
+    bool is_changed;    /* the stored state is not of these inputs */
+    double kept_edit_s; /* the time of the newest edit that a first version hides, or 0 */
+    bool lacks_output;  /* a file that the task has written is not there */
+    char changes[400];  /* what has changed, in words */
+    char remarks[400];  /* differences with which the task goes on, or "" */
 };
 
 /* Compares the inputs with those of the stored task. An edited Python file is only a remark if

@@ -288,6 +288,30 @@ static void compare_all(struct comparison *c, json_t *stored, json_t *entries)
     }
 }
 
+/* Returns the time of the newest edit, apart from those of scripts. */
+static double use_first_versions(const struct inputs *inputs, const json_t *stored)
+{
+    const char *name;
+    json_t *is;
+    double newest_s = 0;
+    json_object_foreach(inputs->first.are_used ? inputs->entries : NULL, name, is)
+    {
+        json_t *was = json_object_get(stored, name), *file = NULL;
+        for (size_t i = 0;
+             (file = json_array_get(inputs->described, i)) && json_array_get(file, 2) != is;)
+            i++;
+        if (!file || !content_is_known(was) || !content_is_known(is) || !agree(was, is, "text") ||
+            content_compare(was, is) != CONTENT_OTHER ||
+            !inputs->first.has(inputs->first.context, json_string_value(json_array_get(file, 1))))
+            continue;
+        double time_s = (double)json_integer_value(json_object_get(is, "time")) / 1e9;
+        newest_s = time_s > newest_s && !entry_has_role(was, "script") ? time_s : newest_s;
+        content_forget(is);
+        json_object_update(is, was);
+    }
+    return newest_s;
+}
+
 int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_edit,
                  struct inputs_verdict *verdict, struct error *error)
 {
@@ -306,6 +330,7 @@ int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_ed
                            .trusts_words = inputs->trusts_words,
                            .changes.words = words_start(verdict->changes, sizeof verdict->changes),
                            .remarks.words = words_start(verdict->remarks, sizeof verdict->remarks)};
+    verdict->kept_edit_s = use_first_versions(inputs, json_object_get(stored, "inputs"));
     compare_all(&c, json_object_get(stored, "inputs"), inputs->entries);
     if (c.changes.count == 0 && inputs->has_standard_input &&
         standard_input_differs(rundir_path(rundir)))

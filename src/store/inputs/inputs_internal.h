@@ -23,9 +23,11 @@
 struct inputs {
     json_t *root, *entries; /* root owns entries */
     json_t *files;          /* [[ENTRY, PATH, NEXT_LOOK_NS]]: the files of role data and output */
-    json_t *described;      /* [[ENTRY, PATH]]: all files, as they were at first */
+    json_t
+        *described; /* [[COPY, PATH, ENTRY]]: all files, with their entries as they were at first */
     uint32_t word_count, mentioned_count;
     uint64_t summed_bytes;
+    struct inputs_first_versions first;
     bool has_standard_input, trusts_words;
     bool has_failed; /* memory ran out */
     bool is_stored;  /* inputs.json equals root */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/guess.h"
 #include "base/say.h"
 #include "store/inputs/content.h"
 #include "store/inputs/inputs_internal.h"
@@ -118,7 +119,11 @@ static void look_at(struct inputs *inputs, const json_t *file, bool is_last)
     if (entry_has_role(entry, "output") || (!is_last && clock_ns() < json_integer_value(due_ns)))
         return;
     json_integer_set(due_ns, clock_ns() + content_watched_files(entry) * PAUSE_FOR_A_FILE_NS);
-    if (!content_was_written(entry, json_string_value(json_array_get(file, 1)), is_last))
+    const char *path = json_string_value(json_array_get(file, 1));
+    if (!content_was_written(entry, path, is_last) ||
+        (inputs->first.has && inputs->first.has(inputs->first.context, path)) ||
+        (json_integer_value(json_object_get(entry, "size")) > 0 &&
+         !guess(GUESS_ARGUMENT_IS_OUTPUT, path)))
         return;
     if (json_integer_value(json_object_get(entry, "size")) > 0)
         json_object_set_new(entry, "existed", json_true());

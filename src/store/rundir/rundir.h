@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "base/message.h"
 #include "base/texts.h"
 #include "store/io/file.h"
 #include "store/rundir/task_kind.h"
@@ -118,7 +119,10 @@ bool rundir_is_at(const char *path);
 const char *rundir_path(const struct rundir *rundir); /* absolute path of DIR/TASK */
 int rundir_read_task(const struct rundir *rundir, struct task_record *record, struct error *error);
 /* Returns whether the record is that of a script, or of a program with onward_world.h. */
+bool task_record_has_fixed_ranks(const struct task_record *record);
 bool rundir_has_fixed_ranks(const struct rundir *rundir);
+/* Returns whether the site's launcher starts the task's ranks. */
+bool task_record_has_job_step(const struct task_record *record);
 /* Adds record->options, which rundir_read_task leaves empty. A task need not have any. */
 int rundir_read_options(const struct rundir *rundir, struct task_record *record,
                         struct error *error);
@@ -319,6 +323,8 @@ json_t *run_members_hosts(const struct run_members *members);
  * The next successful write of an event or status also writes the kept events. */
 int rundir_event(struct rundir *rundir, const char *event, int64_t epoch, int64_t step,
                  json_t *extra, struct error *error);
+/* Returns the keys "text", "message" and "fields" for such an event, as a new object. */
+json_t *rundir_encode_message(const struct user_message *message);
 
 /* The two halves of rundir_event, for an event that travels to the log's writer. The first returns
  * a new reference, or NULL. The second borrows the event. */

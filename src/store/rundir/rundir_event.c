@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/match.h"
+#include "store/rundir/run_file.h"
 #include "store/rundir/rundir_internal.h"
 
 enum { KEPT_LIMIT_BYTES = 1 << 18, MOST_UNREAD = 1 << 16 };
@@ -18,7 +19,7 @@ enum { KEPT_LIMIT_BYTES = 1 << 18, MOST_UNREAD = 1 << 16 };
 static const char *const event_names[] = {
     "start", "registered", "epoch",   "lost",       "joined",  "drained",  "spawned", "restore",
     "leave", "relaunch",   "request", "checkpoint", "warning", "complete", "failed",  "stopped",
-    "ended", "slow",       "shares",  "heavy",      "outage",  NULL};
+    "ended", "slow",       "shares",  "heavy",      "outage",  "guess",    NULL};
 
 static bool last_line_is_whole(int fd)
 {
@@ -211,4 +212,17 @@ int rundir_read_told(const struct rundir *rundir, struct run_told *told, struct 
     free(line);
     fclose(file);
     return code;
+}
+
+json_t *rundir_encode_message(const struct user_message *message)
+{
+    struct user_message mended = *message;
+    json_t *keys = json_pack("{s:s}", "text", run_file_mend_text(mended.text));
+    if (message->id != MESSAGE_NONE)
+        json_object_update_new(
+            keys, json_pack("{s:s, s:[]}", "message", message_name(message->id), "fields"));
+    for (int i = 0; i < message->field_count; i++)
+        json_array_append_new(json_object_get(keys, "fields"),
+                              json_string(run_file_mend_text(mended.fields[i])));
+    return keys;
 }

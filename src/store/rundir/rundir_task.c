@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/job_step.h"
 #include "store/io/hash.h"
 #include "store/io/record.h"
 #include "store/rundir/rundir_internal.h"
@@ -215,11 +216,21 @@ const char *task_record_option(const struct task_record *record, const char *nam
     return NULL;
 }
 
+bool task_record_has_fixed_ranks(const struct task_record *record)
+{
+    return record->recovery && !strcmp(record->recovery, "world");
+}
+
+bool task_record_has_job_step(const struct task_record *record)
+{
+    return task_kind_of(record)->saves_ranks && task_record_option(record, JOB_STEP_OPTION);
+}
+
 bool rundir_has_fixed_ranks(const struct rundir *rundir)
 {
     struct task_record record = {.task = NULL};
-    bool is_world = rundir_read_task(rundir, &record, NULL) == ONWARD_OK && record.recovery &&
-                    !strcmp(record.recovery, "world");
+    bool is_world = rundir_read_task(rundir, &record, NULL) == ONWARD_OK &&
+                    task_record_has_fixed_ranks(&record);
     task_record_clear(&record);
     return is_world;
 }

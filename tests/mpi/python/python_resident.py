@@ -50,6 +50,6 @@ for step in task:
         time.sleep(0.03 if step < 1400 else 0.5)  # The scenario may be late, on a busy machine.
 with open("/proc/self/maps", encoding="utf-8") as maps:
     loaded = maps.read()
-note("mpi" if any(f"/lib{name}" in loaded for name in ("mpi", "hdf5", "onward")) else "end")
+note("mpi" if any(f"/lib{name}" in loaded for name in ("mpi", "hdf5", "onward.so")) else "end")
 if task.rank == 0:
     print("result", x.tobytes().hex())

@@ -6,7 +6,7 @@ export ONWARD_RECIPE_PATH="$work/recipes" XDG_CONFIG_HOME="$work/config"
 mkdir "$work/recipes" "$work/cases"
 unwrap_python3 # A timed stop must not come before the first step of the code.
 # shellcheck disable=SC2016
-sed -n '/^```yaml/,/^```$/p' "$srcdir/doc/users/recipes.md" | grep -v '^```' >"$work/recipes/relax.yaml"
+sed -n '/^```yaml/,/^```$/p' "$srcdir/doc/users/reference/recipes.md" | grep -v '^```' >"$work/recipes/relax.yaml"
 
 new_case() { # NAME LINE...
     mkdir "$work/cases/$1" && cd "$work/cases/$1" || exit 1

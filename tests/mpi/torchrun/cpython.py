@@ -23,12 +23,14 @@ MODULES = os.environ.get("MODULES", """os posix shutil pathlib glob tempfile mma
 # These tests let a process crash, or use the network.
 LEFT_OUT = ("*.test_run_abort", "*.TestSendfile.*", "*.test_daemon_threads_shutdown_*")
 NAMES = "^([a-z0-9_-]{8}|_ow_[0-9a-f]{10})$"  # of temporary files
-# A pattern for "PHASE TEST", and the limit in doc/users/files.md that lets such a test end otherwise.
+# A pattern for "PHASE TEST END", and the limit in the manual's files.md that excuses such a test.
 LIMITS = {
     "*.test_tempfile.TestGetCandidateNames.*": "the script's temporary files have other names",
-    "*.test_os.TestScandir.test_resource_warning": "an iterator that next() has seen may live longer",
+    "*.test_os.TestScandir.test_resource_warning *": "an iterator that next() has seen may live longer",
     "re*.test_os.UtimeTests.test_utime_current*": "the script's clock goes on from the copy",
     "*-restore *.test_os.UtimeTests.test_utime_current*": "the script's clock goes on from the copy",
+    "repeated-setup *.POSIXProcessTestCase.test_user *": "a command of another user is not run",
+    "*.test_closerange skips": "onward's own descriptors lie among the script's",
 }
 
 
@@ -90,7 +92,8 @@ def compare() -> int:
         others = [name for name in sorted({*plain, *ends})
                   if plain.get(name, "passes").split()[0] != ends.get(name, "passes").split()[0]]
         unknown = [name for name in others
-                   if not any(fnmatch.fnmatch(f"{phase} {name}", each) for each in LIMITS)]
+                   if not any(fnmatch.fnmatch(f"{phase} {name} {ends.get(name, 'passes').split()[0]}", each)
+                              for each in LIMITS)]
         for name in unknown:
             print(f"DIFFERS in {phase}: {name} {ends.get(name)}\nwithout onward: {plain.get(name)}")
         print(f"{phase}: {len(ends)} tests, of which {list(ends.values()).count('passes')} pass. "
@@ -99,9 +102,10 @@ def compare() -> int:
     return wrong or len(phases) != 4
 
 
-if len(sys.argv) == 2:
-    sys.exit(bool(compare()))
-elif len(sys.argv) == 4:
-    run_tests("plain")
-else:
-    train()
+if __name__ == "__main__":  # Some tests spawn a process, which imports this file again.
+    if len(sys.argv) == 2:
+        sys.exit(bool(compare()))
+    elif len(sys.argv) == 4:
+        run_tests("plain")
+    else:
+        train()

@@ -17,7 +17,7 @@ MODULES = {"test_autograd": 1, "test_eager_transforms": 1, "test_optim": 4, "tes
 # These tests let a process crash or wait, need a compiler, or take minutes.
 LEFT_OUT = re.compile(r"segfault|proper_exit|timeout|fd_limit|large|compile|inductor|cpp|deep_reentrant"
                       r"|reentrant_priority|spawn|multiprocessing_(contexts|iterdatapipe)|rosenbrock", re.I)
-# A pattern for a test's name, and the limit of doc/users/torchrun.md that lets such a test end otherwise.
+# A pattern for a test's name, and the limit of the manual's torchrun.md that excuses such a test.
 LIMITS = {}
 
 

@@ -141,6 +141,8 @@ bool sums_spread(struct onward *ow, const int *ranks, uint32_t count, void *byte
     return onward_ok(ow);
 }
 
+void handle_end_setup(void) {}
+
 void sums_start_round(struct onward *ow, int64_t round)
 {
     ow->worker->sums.ended = (uint32_t)round;

@@ -2,9 +2,13 @@
 
 The folder $CUES places a strike on a machine of any speed. A line appends each step to NAME.steps there. It
 slows down while the link NAME.slow exists, whose text is the first slow step and the milliseconds of each.
+
+$PROGRAMS/NAME has a line's own program and config. Before each strike, their owner prepares the next
+experiment in the folders of all lines that have begun.
 """
 import os
 import shlex
+import shutil
 import subprocess
 import threading
 import time
@@ -63,10 +67,14 @@ class Queue:
 class Run:
     """The script job.sh of one folder, from its submission to its end."""
 
-    def __init__(self, queue: Queue, partition: str, folder: Path) -> None:
+    def __init__(self, queue: Queue, partition: str, folder: Path, built: Path, edits: bool) -> None:
         self.queue, self.partition, self.folder = queue, partition, folder
         self.cues = folder.parent / "onward-runs" / folder.name  # onward follows no file below that name.
         self.cues.mkdir(parents=True)
+        self.built, self.edits, self.programs = built, edits, folder.parent / f"programs-{folder.name}"
+        for line in "abc":
+            shutil.copytree(built, self.programs / line, ignore=shutil.ignore_patterns("next"))
+            (self.programs / line / "config").write_text("1 0\n")
         self.id = ""
         self.hastened = "0"
 
@@ -119,8 +127,16 @@ class Run:
         call(SLURM, "boot", node)
         call(SLURM, "login", f"scontrol update NodeName={node} State=RESUME", check=False)  # It may be back.
 
+    def edit(self) -> None:
+        for folder in (each for each in self.programs.iterdir() if self.edits and self.steps(each.name)):
+            (folder / "config").write_text("2 0\n")
+            (folder / "work.py").write_text((self.built / "work.py").read_text().replace("0.001", "0.002"))
+            (folder / "work").unlink()
+            shutil.copy(self.built / "next", folder / "work")
+
     def strike(self, strike: Strike, goals: dict[str, int]) -> None:
         self.wait(f"the steps {goals}", lambda: all(step in self.steps(line) for line, step in goals.items()))
+        self.edit()
         if strike.kind == LOST_NODE:
             return self.lose_node(strike.node)
         restarts = "0"
@@ -132,8 +148,10 @@ class Run:
     def go(self, variables: dict[str, str], strikes: list[Strike]) -> Record:
         goals = self.slow_down(strikes)
         minutes = 1 if strikes and strikes[0].kind == TIME_LIMIT else 30
-        settings = shlex.join(f"{name}={value}" for name, value in {**variables, "CUES": self.cues}.items())
-        call(SLURM, "login", shlex.join(["chown", "-R", "alice:", str(self.folder), str(self.cues)]))
+        variables = {**variables, "CUES": str(self.cues), "PROGRAMS": str(self.programs)}
+        settings = shlex.join(f"{name}={value}" for name, value in variables.items())
+        owned = map(str, (self.folder, self.cues, self.programs))
+        call(SLURM, "login", shlex.join(["chown", "-R", "alice:", *owned]))
         self.id = call(SLURM, "user", f"cd {shlex.quote(str(self.folder))} && "
                        f"env {settings} sbatch --parsable -p {self.partition} -t {minutes} job.sh")
         try:

@@ -68,7 +68,7 @@ class Line:
 class Composer:
     def __init__(self, seed: int) -> None:
         self.random = random.Random(seed)
-        self.program = "python3 $PROGRAMS/work.py" if seed % 10 == 0 else "$PROGRAMS/work"
+        self.program = "python3 $PROGRAMS/{}/work.py" if seed % 10 == 0 else "$PROGRAMS/{}/work"
         self.shape = self.random.choices(list(SHAPES), list(SHAPES.values()))[0]
         self.requeues_itself = not self.shape.side_by_side and self.chance(0.1)
         self.has_gpus = self.chance(0.4)
@@ -172,7 +172,7 @@ class Composer:
         line.after.insert(0, f"cp {folder}/result result-{name}")
         told = self.pick("argument", "argument", "variable", "directory" if on_all_nodes else "argument")
         mode = "r" if self.requeues_itself else self.pick("w", "a")
-        program = f"{self.program} {name} {data} {mode}" + f" {folder}" * (told == "argument")
+        program = f"{self.program.format(name)} {name} {data} {mode}" + f" {folder}" * (told == "argument")
         within = self.chance(0.3)
         redirection = self.redirect(line, on_all_nodes or not within)
         if not redirection and "srun" in launcher and self.chance(0.4):

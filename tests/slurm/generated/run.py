@@ -12,7 +12,7 @@ from compose import LOST_NODE, Composer, Job
 
 work, partition_count, seeds = Path(sys.argv[1]), int(sys.argv[2]), [int(seed) for seed in sys.argv[3:]]
 variables = {"PATH": os.environ["JOB_PATH"], "PYTHONPATH": os.environ["PYTHONPATH"],
-             "PROGRAMS": str(work / "programs"), "PYTHONDONTWRITEBYTECODE": "1", "OMP_NUM_THREADS": "1",
+             "PYTHONDONTWRITEBYTECODE": "1", "OMP_NUM_THREADS": "1",
              "GLOO_SOCKET_IFNAME": "eth0",
              "MPIR_CVAR_CH4_NETMOD": "ofi", "FI_PROVIDER": "tcp"}  # ../tally.sh tells why
 slurm_queue = Queue()
@@ -23,7 +23,7 @@ def prepare(job: Job, partition: str, folder: Path) -> Run:
     folder.mkdir(parents=True)
     (folder / "job.sh").write_text(job.script)
     (folder / "data").write_text("3 5\n")
-    return Run(slurm_queue, partition, folder)
+    return Run(slurm_queue, partition, folder, work / "programs", edits="scontrol requeue" not in job.script)
 
 
 def find_faults(job: Job, partition: str, folder: Path) -> list[str]:

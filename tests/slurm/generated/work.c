@@ -4,7 +4,7 @@
  *
  * It prints each step, and writes logs, models and a result into FOLDER, $OUT or its directory.
  * MODE is "w" or "a", for the logs. With "r" it resumes from its own file, and leaves early once.
- * cluster.py describes $CUES. work.py does the same with PyTorch. */
+ * cluster.py describes $CUES and $PROGRAMS. work.py does the same with PyTorch. */
 #include <err.h>
 #include <errno.h>
 #include <limits.h>
@@ -15,6 +15,10 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#ifndef BUILD
+#define BUILD 0
+#endif
 
 enum { STEPS = 160, EARLY_STEPS = 140, MODEL_STEPS = 20, FAST_MS = 10 };
 static const char *name, *folder, *cues;
@@ -87,7 +91,7 @@ static void report(int step, unsigned value)
 
 int main(int argc, char **argv)
 {
-    int rank, step = 0, factor;
+    int rank, step = 0, factor, rate;
     unsigned value;
     cues = getenv("CUES");
     if (argc < 4 || !cues)
@@ -100,6 +104,7 @@ int main(int argc, char **argv)
     if (mkdir(folder, 0777) != 0 && errno != EEXIST)
         err(1, "%s", folder);
     load(argv[2], &factor, &value);
+    load(path("%s/%s/config", getenv("PROGRAMS"), name), &rate, &(unsigned){0});
     if (mode == 'r' && access(path("%s/last", folder), F_OK) == 0)
         load(path("%s/last", folder), &step, &value);
     int end = mode == 'r' && step == 0 ? EARLY_STEPS : STEPS;
@@ -109,7 +114,7 @@ int main(int argc, char **argv)
             ONWARD_KEEP(step, value);
         }
         pace(step);
-        value += sum_over_ranks(value * 1664524 + step * factor + rank);
+        value += sum_over_ranks(value * 1664524 + step * factor * rate + rank + BUILD);
         fprintf(log, "%d,%u\n", step, value);
         if (rank == 0)
             report(step, value);

@@ -22,7 +22,8 @@ def pace(step: int) -> None:
 
 
 folder.mkdir(exist_ok=True)
-torch.manual_seed(sum(map(int, Path(data).read_text().split())))
+config = Path(os.environ["PROGRAMS"], name, "config")
+torch.manual_seed(sum(map(int, (Path(data).read_text() + config.read_text()).split())))
 model = net = torch.nn.Linear(8, 1)
 first = 0
 if mode == "r" and (folder / "last").exists():

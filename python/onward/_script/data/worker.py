@@ -245,7 +245,10 @@ def _fetch(fetcher: Any, order: Any) -> Any:
     batch = guard.SAVING.around(functools.partial(hook, _worker), _plain_fetch, fetcher, order)
     if not _faults:
         return batch
-    reply = batch if type(batch) is Reply else Reply(batch, None, None)
+    reply = batch
+    if type(batch) is not Reply:  # No guard is left here, so this calls none of onward's functions.
+        reply = Reply.__new__(Reply)
+        reply.batch, reply.snapshot, reply.beginning = batch, None, None
     reply.faults, _faults[:] = list(_faults), []
     return reply
 

@@ -15,13 +15,14 @@ import sys
 import weakref
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
+from ..._runtime import first_versions
 from .. import guard
 from ..unbound import Unbound
 from . import compressed, foreign, hdf5, libfiles, mapped, sqlite, temporary
 from .libfiles import check, fetch, library, place_of
 
 suspended, warnings = libfiles.suspended, libfiles.warnings
-_GO_BACK, _HIDE_PREPARED = 1, 2
+_GO_BACK, _HIDE_PREPARED, _FIRST_VERSIONS = 1, 2, 4
 _OWN_PART = b"\0" * 64 + b"of the script:"  # of a record. The library takes the zeros for a torn entry.
 _Waypoint = ctypes.c_int64 * 4  # struct onward_files_waypoint
 _buffered: Any = weakref.WeakSet()
@@ -83,12 +84,14 @@ def watch_writers() -> None:
 
 @guard.FILES.guarded
 def _find_library(path: Any) -> Any:
-    """The dynamic linker opens files past the wrappers, and so misses one in the scratch tree."""
-    with suspended():
-        if not isinstance(path, str) or "/" not in path or os.path.exists(path):
-            return path
-    with contextlib.suppress(OSError), open(path, "rb") as file:
-        return place_of(file.fileno())
+    """The dynamic linker opens files past the wrappers. So it would miss a first version, and a file in the
+    scratch tree."""
+    if isinstance(path, str) and "/" in path \
+            and library.onward_files_follows(os.fsencode(os.path.abspath(path))):
+        with contextlib.suppress(OSError), first_versions.ReadingCode(), open(path, "rb") as file:
+            with suspended():
+                is_same = os.path.exists(path) and os.path.samefile(path, file.fileno())
+            return path if is_same else place_of(file.fileno())
     return path
 
 
@@ -97,7 +100,7 @@ def _create_dynamic(spec: Any, *rest: Any) -> Any:
     return _plain_loaders[1](spec, *rest)
 
 
-def _load_libraries_from_scratch() -> None:
+def _load_libraries_by_wrappers() -> None:
     vars(ctypes)["_dlopen"] = lambda path, *rest: _plain_loaders[0](_find_library(path) or path, *rest)
     vars(sys.modules["_imp"])["create_dynamic"] = _create_dynamic
 
@@ -133,11 +136,11 @@ def begin(run: str, rank: int, ranks: int, start: int, record: Optional[bytes], 
     sqlite.begin(run, name, start, noted.get("sqlite"), record is not None, goes_back)
     check(library.onward_files_begin_script(
         os.fsencode(run), rank, max(ranks, rank + 1), ctypes.c_int64(start), record and of_library,
-        ctypes.c_size_t(len(of_library)), goes_back * _GO_BACK | is_careful * _HIDE_PREPARED))
+        ctypes.c_size_t(len(of_library)),
+        goes_back * _GO_BACK | is_careful * _HIDE_PREPARED | _FIRST_VERSIONS))
     hdf5.mark_closed(noted.get("hdf5", ()))
     temporary.begin(f"{seed} {name}", noted.get("temporary"))
-    if record:
-        _load_libraries_from_scratch()
+    _load_libraries_by_wrappers()
 
 
 def _list_candidates(run: str, start: int) -> List[Tuple[str, List[str]]]:
@@ -199,7 +202,6 @@ def arrive() -> None:
         check(library.onward_files_arrive())
     mapped.arrive()
     sqlite.arrive()
-    vars(ctypes)["_dlopen"], vars(sys.modules["_imp"])["create_dynamic"] = _plain_loaders
 
 
 def note(step: int, waypoints: Sequence[Dict[str, Any]] = ()) -> bytes:
@@ -224,7 +226,6 @@ def detach() -> None:
     hdf5.mark_closed(hdf5.complete())
     sqlite.detach()
     check(library.onward_files_detach())
-    _load_libraries_from_scratch()
 
 
 def written() -> Dict[str, int]:

@@ -1,4 +1,4 @@
-"""The calls of libonward-files (src/files/files.h), and the warnings about files."""
+"""The calls of libonward-files (src/preload/files/files.h), and the warnings about files."""
 import contextlib
 import ctypes
 import os

@@ -16,7 +16,7 @@ from ..._variables.ownership import is_own_file
 from .. import guard
 from .libfiles import suspended, warn
 
-_MARK = "_ow_"  # as in src/files/process.c
+_MARK = "_ow_"  # as in src/preload/files/process.c
 _MOST_FILES, _CHECKED_BYTES = 64, 4096
 
 

@@ -14,7 +14,7 @@
 #define STEP(incarnation, step) "{'event':'status','incarnation':" #incarnation ",'step':" #step "}"
 #define FAILS(step)                                                                                \
     "{'event':'relaunch','cause':'mpirun went down (x)','told':'rank 1 died','step':" #step "}"
-#define WARNS(text) "{'event':'warning','text':'" text "'}"
+#define WARNS(id, text) "{'event':'warning','message':'" #id "','text':'" text "'}"
 #define LATE "{'event':'warning','late':true,'text':'no worker has come back'}"
 #define IDLE "{}"
 
@@ -27,7 +27,7 @@ static const struct {
 } stories[] = {
     /* The pause lasts until the first new step, and an old status does not end it. */
     {{{11, FAILS(120)},
-      {11, WARNS("56 complete steps are done again, from step 64")},
+      {11, WARNS(STEPS_LOST, "56 complete steps are done again, from step 64")},
       {12, START (2, 64, 56)},
       {12, STEP(1, 120)},
       {13, STEP(2, 64)},
@@ -63,12 +63,12 @@ static const struct {
      "15 onward: rank 1 died; going on from step 50 after 5.0 s, 70 steps lost\n"},
     {{{11, FAILS(120)},
       {12, START (2, 120, 0)},
-      {13, WARNS("too few hosts are left for the ranks: the task saves")}},
+      {13, WARNS(WAITING_FOR_SPARE, "too few hosts are left for the ranks: the task saves")}},
      "13 onward: rank 1 died; going back to step 120, 0 steps lost\n"
      "13 ! warning: too few hosts are left for the ranks: the task saves\n"},
     {{{11, FAILS(120)},
       {12, START (2, 120, 0)},
-      {13, WARNS("this restore is not checked")},
+      {13, WARNS(RESTORE_UNCHECKED, "this restore is not checked")},
       {14, STEP(2, 121)},
       {15, FAILS(121)}},
      "14 ! onward: rank 1 died; going on from step 120 after 4.0 s, 0 steps lost; this restore is "
@@ -76,7 +76,7 @@ static const struct {
      "15 onward: rank 1 died; starting again\n"},
     /* An earlier release has logged no words for the user. */
     {{{11, "{'event':'relaunch','cause':'the controller was silent for 60 s','step':120}"}},
-     "11 onward: onward's own processes were silent for 60 s; starting again\n"},
+     "11 onward: the controller was silent for 60 s; starting again\n"},
     /* A slow exit or evaluation is no news, but a standstill is. */
     {{{20, LATE}, {69, IDLE}}, ""},
     {{{20, LATE}, {30, STEP(1, 121)}, {200, IDLE}}, ""},
@@ -152,9 +152,9 @@ START_TEST(waits_for_no_step_of_a_code_without_steps)
     struct rank_story story = {.tell = hear, .patience_s = 120, .is_job_step = true};
     heard = words_start(lines, sizeof lines);
     feed(&story, 1, START (1, 0, 0));
-    rank_story_line(&story, "onward: gmx has left no whole restart, so it begins anew");
+    rank_story_line(&story, "gmx has left no whole restart, so it begins anew", USE_REMARK);
     feed(&story, 50, FAILS(0));
-    rank_story_line(&story, "onward: gmx goes on from md.cpt");
+    rank_story_line(&story, "gmx goes on from md.cpt", USE_REMARK);
     feed(&story, 51, START (2, 0, 0));
     feed(&story, 500, IDLE);
     ck_assert_str_eq(lines, "1 ! onward: gmx has left no whole restart, so it begins anew\n"

@@ -366,6 +366,21 @@ START_TEST(three_failed_standbys_lead_to_a_plain_restart)
 }
 END_TEST
 
+START_TEST(a_returning_host_starts_its_programs_while_more_changes_may_come)
+{
+    policy.is_resident = policy.takes_back = is_silent[1] = true;
+    begin();
+    wait_for(DO_START);
+    report((struct task_progress){.members = SLOTS});
+    wait_for(DO_REACH);
+    is_silent[1] = false;
+    tell(SUPERVISOR_HOST_ANSWERED, 1, false);
+    assert_after(DO_PROGRAMS, turn_s);
+    pass((struct supervisor_event){.type = SUPERVISOR_HOST_PROGRAMS, .host = 1, .count = SLOTS});
+    assert_after(DO_START_STANDBY, 1);
+}
+END_TEST
+
 START_TEST(a_host_with_shards_leaves_only_behind_a_checkpoint)
 {
     policy.is_resident = true;
@@ -416,6 +431,7 @@ int main(void)
     tcase_add_test(tests, a_refill_waits_10_s_and_then_20_s);
     tcase_add_test(tests, a_request_to_yield_is_withdrawn_and_repeated);
     tcase_add_test(tests, three_failed_standbys_lead_to_a_plain_restart);
+    tcase_add_test(tests, a_returning_host_starts_its_programs_while_more_changes_may_come);
     tcase_add_loop_test(tests, a_host_with_shards_leaves_only_behind_a_checkpoint, 0, 2);
     tcase_add_test(tests, the_task_waits_600_s_for_the_workers_that_its_program_needs);
     suite_add_tcase(suite, tests);

@@ -20,7 +20,9 @@ static void set_up(void)
     origins = (struct line_origins){{"41", "gpu-[1,12]", {NULL, 0}, FIRST_S, FIRST_S + HOUR_S},
                                     {"57", "gpu-[7-8]", {NULL, 0}, SECOND_S, SECOND_S + HOUR_S},
                                     NULL,
-                                    NULL};
+                                    NULL,
+                                    NULL,
+                                    false};
     ck_assert(!hosts_parse_list(origins.was.node_list, "", &origins.was.nodes, NULL));
     ck_assert(!hosts_parse_list(origins.is.node_list, "", &origins.is.nodes, NULL));
 }
@@ -65,6 +67,9 @@ static const struct {
     {"--day", "2024-03-01", "2024-03-02", OTHER},
     {"--day", "2027-01-01", "2027-01-01x", OTHER},
     {"--support", "29500", "12001", OTHER},
+    {"--split", "train[:1000]", "train[:2000]", OTHER},
+    {"--items", "first:1000", "first:2000", OTHER},
+    {"--url", "localhost:1234", "localhost:4321", NEW},
     {"--peers", "gpu-1:4", "gpu-7:8", OTHER},
     {"--master", "gpu-1", "gpu-77", OTHER},
     {"--rdzv_id", "", "5", OTHER},

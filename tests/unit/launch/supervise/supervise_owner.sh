@@ -19,8 +19,8 @@ healthy
 # No process is to be had for a while: mpirun is started when there is one, within the budget; a host
 # is not lost for that.
 preload=$(cd "${builddir:-.}" && pwd)/tests/unit/.libs/no_fork.so
-forks() { # WORKS_OR_FAILS...: as no_fork.c reads them, behind three that list the program's libraries, and two that ask mpirun for its version and cores
-    pattern=.....$1; shift
+forks() { # WORKS_OR_FAILS...: as no_fork.c reads them, behind one that lists the program's libraries, and two that ask mpirun for its version and cores
+    pattern=...$1; shift
     printf %s "$pattern" >"$work/forks"
     LD_PRELOAD=$preload NO_FORK=$work/forks; export LD_PRELOAD NO_FORK
     export OMP_PROC_BIND=true # With this, the cores are asked for on a machine of any size.

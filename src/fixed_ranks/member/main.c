@@ -1,0 +1,63 @@
+/* main.c - onward-torchrun: one member of a task with fixed ranks. It runs the script of one rank
+ * (doc/developers/scripts.md), or serves its host's ranks of a job step (job-steps.md there). */
+#include "apps/gang/gang_options.h"
+#include "base/descriptors.h"
+#include "base/say.h"
+#include "fixed_ranks/member/member.h"
+#include "runtime/rounds.h"
+#include "runtime/state/host_room.h"
+#include "runtime/state/state.h"
+#include "runtime/verify/verify.h"
+
+static int take_part(struct onward_options *options, struct rank_processes *processes,
+                     struct served_ranks served)
+{
+    struct onward *ow;
+    options->subtask_count = served_total(&served, (uint32_t)options->fixed_ranks);
+    options->step_count = ONWARD_UNTIL_FINISH;
+    options->wants_finish = true;
+    options->wants_ft = false;
+    options->program = "torchrun";
+    if (options->host_failures == CADENCE_AUTO) /* A restart costs more than a few steps. */
+        options->host_failures = 0;
+    int code = onward_open(MPI_COMM_NULL, options, &ow);
+    if (code != ONWARD_OK) {
+        say("%s", onward_text(NULL));
+        return code;
+    }
+    ow->served = served;
+    struct retries retries = retries_read(ow->run.path);
+    verify_release(ow); /* No second worker has a rank's state, so nothing can be compared. */
+    if (!onward_is_controller(ow))
+        host_room_clear(ow);
+    own_state_declare_lent(ow, retries.refused_incarnation); /* A failure ends the task below. */
+    if ((onward_is_controller(ow) ? onward_control(ow) : next_await_role(ow)) == ONWARD_STEP) {
+        (void)checkpoint_may_thread(); /* This loads HDF5, which would count as a copy's cost. */
+        member_work(ow, processes, retries);
+    }
+    return onward_close(ow);
+}
+
+int main(int argc, char **argv)
+{
+    struct gang_settings settings = gang_options_parse(argc, argv);
+    struct onward_options options;
+    struct rank_processes processes;
+    struct served_ranks served = {0};
+    struct error error;
+    onward_options_init(&options);
+    if (options.fixed_ranks <= 0 || !options.task) {
+        say("onward-torchrun: expected to be started by `onward torchrun'");
+        return EXIT_USAGE;
+    }
+    settings.task = options.task;
+    if (rank_processes_open(&processes, &settings, &error) != ONWARD_OK ||
+        (processes.is_of_step &&
+         step_rank_read_served(&served, (uint32_t)options.fixed_ranks, &error) != ONWARD_OK))
+        return say_error(&error);
+    if (served.rank_count > 0)
+        descriptors_allow(JOB_STEP_MAX_MEMBER_RANKS * JOB_STEP_RANK_DESCRIPTORS);
+    int code = take_part(&options, &processes, served);
+    rank_processes_close(&processes);
+    return onward_exit_code(code);
+}
