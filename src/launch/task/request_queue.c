@@ -57,11 +57,11 @@ bool request_queue_withdraw(struct request_queue *queue, const char *name)
     return was_queued || rundir_withdraw_request(queue->rundir, name);
 }
 
-int request_queue_take(struct request_queue *queue, const char *kind, struct run_request *request,
-                       bool *found, struct error *error)
+int request_queue_take(struct request_queue *queue, struct run_request *request, bool *found,
+                       struct error *error)
 {
-    json_t *own = dequeue(queue, "request", kind);
+    json_t *own = request_queue_fetch(queue);
     *found = own && rundir_decode_request(queue->rundir, own, request);
     json_decref(own);
-    return *found ? ONWARD_OK : rundir_take_request_of(queue->rundir, kind, request, found, error);
+    return *found ? ONWARD_OK : rundir_take_request(queue->rundir, request, found, error);
 }

@@ -25,7 +25,7 @@ json_t *request_queue_fetch(struct request_queue *queue);
 int request_queue_put(struct request_queue *queue, struct run_request *request,
                       struct error *error);
 bool request_queue_withdraw(struct request_queue *queue, const char *name);
-int request_queue_take(struct request_queue *queue, const char *kind, struct run_request *request,
-                       bool *found, struct error *error);
+int request_queue_take(struct request_queue *queue, struct run_request *request, bool *found,
+                       struct error *error);
 
 #endif

@@ -117,7 +117,7 @@ bool task_take_request(struct task *task, struct run_request *request)
 {
     struct error error = {.text = ""};
     bool found = false;
-    int code = request_queue_take(&task->requests, NULL, request, &found, &error);
+    int code = request_queue_take(&task->requests, request, &found, &error);
     bool is_new = code == ONWARD_ERR_INPUT || code != task->request_code;
     task->request_code = code;
     if (is_new && code != ONWARD_OK && code != ONWARD_ERR_FENCED)

@@ -81,6 +81,10 @@ run unasked:deaf 0
 # Nothing is lost where the program had not opened its task.
 start unopened sizes; kill -TERM $launcher; ended 75; state stopped
 says 'before the program had opened it'
+start opens-late sizes
+timeout 120 "$onward" stop opens-late >"$work/out2" 2>&1 &
+ended 75; state stopped
+wait $! || fail "opens-late: onward stop: $(cat "$work/out2")"
 start mortal; kill -KILL $launcher; wait $launcher 2>/dev/null
 mpirun=$(cat "$work/mortal/mpirun.pid")
 comes_true 40 has_ended "$mpirun" || fail "mortal: mpirun outlived its launcher"
