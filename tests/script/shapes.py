@@ -540,6 +540,18 @@ def compiled():
     return model, counters["stats"]["unique_graphs"]
 
 
+def compiled_and_accumulating():
+    model, optimizer = begin()
+    forward = torch.compile(model, backend="eager")
+    for index in range(STEPS):
+        forward(torch.randn(4, 4)).square().mean().backward()
+        if index % 3 == 2:
+            optimizer.step()
+            optimizer.zero_grad()
+        tick()
+    return model
+
+
 def writing():
     model, optimizer = begin()
     folder = f"run-{datetime.datetime.now():%H%M%S.%f}-{time.time()}-{uuid.uuid4().hex}"

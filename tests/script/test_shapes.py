@@ -7,7 +7,8 @@ import pytest
 PLAIN = """epochs augmented loading_processes persistent_processes own_generator endless_shuffled opened_again
     generator_made_again sliced cycled prefetched two_loaders stream stateful_stream stateful_stream_ahead
     accumulating adversarial siblings phases folds odd_variables by_hand curriculum hidden_classes
-    foreign_stream cycled_by_class timed kept_locals optimizer_for_each_weight""".split()
+    foreign_stream cycled_by_class timed kept_locals optimizer_for_each_weight
+    compiled_and_accumulating""".split()
 LIBRARIES = {"hugging_face": "transformers.trainer", "lightning": "lightning",
              "stateful_loader": "torchdata.stateful_dataloader", "packed": "torchdata.stateful_dataloader",
              "tensorboard": "torch.utils.tensorboard"}
@@ -28,7 +29,7 @@ def begun(task, shape, **variables):
 def comes_back(task, shape, repeated_steps=6, apart=9, early=(2, 10, 11, 20)):
     made, expected, first = begun(task, shape)
     assert first.warnings == []
-    assert len(made.snapshots) >= len(first.steps) - 3
+    assert len(made.snapshots) >= max(1, len(first.steps) - 3)
     steps = sorted(made.snapshots)
     for step in sorted({*steps[::-1][::apart], *early} & {*steps}, reverse=True):
         again = made.start(step, saves=lambda _: False)

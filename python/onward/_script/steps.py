@@ -76,7 +76,7 @@ class Steps:
         self._history: int = start.manifest.get("history", 0) if start.manifest else self._number
         self._restored_history, self._stopped_step = self._history, 0
         self._phase = Phase.REPEATED_SETUP if start.manifest else Phase.SETUP
-        collector.has_optimizers = lambda: bool(updates.optimizers)
+        collector.has_optimizers = updates.has_hooked_optimizer
         if start.manifest and not self._first:  # The first start has given up the check, and has said so.
             guard.CHECK.has_failed = True
 

@@ -47,6 +47,9 @@ class Updates:
                 for group in getattr(optimizer, "param_groups", None) or ()
                 for weight in group["params"]]
 
+    def has_hooked_optimizer(self) -> bool:
+        return not all(map(torch_private.has_lost_step_hooks, self.optimizers))
+
     def _hook(self) -> None:
         """Every way to a gradient ends in the engine of autograd, or leaves a level of its forward mode."""
         variable = torch.autograd.Variable
@@ -104,7 +107,7 @@ class Updates:
         with guard.CHECK:
             self._note_loss(loss)
         self._place.count_updates()
-        self._place.updates_by_hand = self._place.updates_by_hand or not self.optimizers or \
+        self._place.updates_by_hand = self._place.updates_by_hand or not self.has_hooked_optimizer() or \
             self._gradients > _MOST_GRADIENTS and self._place.stack[0].first_step_turn is None
         self._place.note_gradient()
 

@@ -3,6 +3,7 @@
 _script/data/loaders.py also replaces private methods of the DataLoader's iterators.
 """
 import contextlib
+import inspect
 import os
 import re
 import socket
@@ -22,6 +23,7 @@ HOOK_TABLES = ("_backward_hooks", "_post_accumulate_grad_hooks")  # of a tensor
 MODULE_TABLES = ("_modules", *TENSOR_TABLES)
 # The last is a flag of transformers, which says that hooks are registered.
 _MODULE_INTERNALS = frozenset((*vars(torch.nn.Module()), "_output_capturing_hooks_installed"))
+_CALLER_OF_STEP_HOOKS = torch.optim.Optimizer.profile_hook_step(lambda: None).__code__
 # Classes for the tables of _variables. Before PyTorch 2.4 a GPU's events and streams lack the public bases.
 EVENTS, STREAMS = ("torch.Event", "torch._CudaEventBase"), ("torch.Stream", "torch._CudaStreamBase")
 COMPILER_CONTEXT, GRAPH_NODE, PROFILE = \
@@ -219,6 +221,17 @@ def watch_optimizers(note: Callable[[Any], None]) -> None:
         plain(optimizer)
 
     torch.optim.Optimizer._patch_step_function = patch_step
+
+
+def _calls_step_hooks(function: Any) -> bool:
+    return getattr(function, "__code__", None) is _CALLER_OF_STEP_HOOKS
+
+
+def has_lost_step_hooks(optimizer: Any) -> bool:
+    """In PyTorch 2.1, the first torch.compile takes the hooks from all of PyTorch's optimizers. Their step()
+    stays marked as hooked."""
+    return getattr(optimizer.step, "hooked", False) \
+        and not _calls_step_hooks(inspect.unwrap(optimizer.step, stop=_calls_step_hooks))
 
 
 def make_bare_optimizer(kind: Any) -> Any:
