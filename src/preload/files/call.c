@@ -212,6 +212,19 @@ static bool is_wrong_path(void)
     return files_are_repeated() && (errno == ELOOP || errno == ENOENT || errno == ENOTDIR);
 }
 
+/* As scratch_canonical. Links and relative paths let the kernel reach files whose whole path no
+ * table can hold. A change to such a file gets a warning. */
+static bool find_canonical(int directory, const char *given, bool follows, bool changes, char *path)
+{
+    if (scratch_canonical(directory, given, follows, path))
+        return true;
+    if (changes && errno == ENAMETOOLONG && strlen(given) < PATH_MAX) {
+        files_warn(given, "cannot be put back after a failure: its whole path is too long");
+        errno = ENAMETOOLONG;
+    }
+    return false;
+}
+
 /* A slash at the end asks for a directory. The canonical path has lost it. */
 static bool fits_slash(const struct call *call, const char *given)
 {
@@ -230,7 +243,7 @@ static bool begin_locked(struct call *call, int directory, bool follows, bool op
     if (!files_may_follow(given))
         return true;
     follows |= call->intent <= INTENT_ALTER && given[strlen(given) - 1] == '/';
-    if (!scratch_canonical(directory, given, follows, call->canonical))
+    if (!find_canonical(directory, given, follows, call->intent > INTENT_ALTER, call->canonical))
         return !is_wrong_path() || finish(call, false);
     if (is_redirected(given) && !fits_slash(call, given))
         return finish(call, false);
@@ -457,8 +470,8 @@ int call_rename(int from_directory, const char *from, int to_directory, const ch
         return next(from_directory, from, to_directory, to, flags);
     int result, reason = errno;
     call_lock();
-    if (!scratch_canonical(from_directory, from, false, source) ||
-        !scratch_canonical(to_directory, to, false, target))
+    if (!find_canonical(from_directory, from, false, true, source) ||
+        !find_canonical(to_directory, to, false, true, target))
         result = is_wrong_path() ? -1 : next(from_directory, from, to_directory, to, flags);
     else if ((from[strlen(from) - 1] == '/' || to[strlen(to) - 1] == '/') &&
              !scratch_is_directory(source))

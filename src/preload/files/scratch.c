@@ -276,7 +276,7 @@ static bool make_absolute(int directory, const char *given, char *path)
     char base[PATH_MAX] = "";
     if (*given != '/' && !(directory == AT_FDCWD ? getcwd(base, sizeof base) != NULL
                                                  : path_of_descriptor(directory, base)))
-        return fail(EBADF);
+        return fail(errno == ERANGE || errno == ENAMETOOLONG ? ENAMETOOLONG : EBADF);
     if (!path_format(path, "%s%s%s", base, *base ? "/" : "", given))
         return false;
     scratch_to_path(path);

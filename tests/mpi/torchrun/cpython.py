@@ -20,8 +20,10 @@ from typing import Any, Iterator
 MODULES = os.environ.get("MODULES", """os posix shutil pathlib glob tempfile mmap io fileio file
     fileinput filecmp posixpath genericpath stat fcntl popen subprocess gzip bz2 lzma tarfile
     dbm_dumb""").split()
-# These tests let a process crash, or use the network.
-LEFT_OUT = ("*.test_run_abort", "*.TestSendfile.*", "*.test_daemon_threads_shutdown_*")
+# These tests let a process crash, or use the network. The last writes to paths beyond PATH_MAX, of which
+# onward only warns. Its files then stay behind a restore, and fail all later tests of its module.
+LEFT_OUT = ("*.test_run_abort", "*.TestSendfile.*", "*.test_daemon_threads_shutdown_*",
+            "*.test_realpath_limit_attack")
 NAMES = "^([a-z0-9_-]{8}|_ow_[0-9a-f]{10})$"  # of temporary files
 # A pattern for "PHASE TEST END", and the limit in the manual's files.md that excuses such a test.
 LIMITS = {

@@ -371,6 +371,32 @@ START_TEST(the_mark_of_a_rehearsed_failure_stays)
 }
 END_TEST
 
+START_TEST(a_change_beyond_the_longest_path_gets_a_warning)
+{
+    char name[NAME_MAX + 1] = "";
+    memset(name, 'd', NAME_MAX);
+    START (1, FRESH) {
+        int depth = 0;
+        for (; depth * NAME_MAX < PATH_MAX; depth++) {
+            DO(mkdir(name, 0777));
+            DO(chdir(name));
+        }
+        while (onward_files_warning())
+            continue;
+        ck_assert_int_ne(access("deep", F_OK), 0);
+        ck_assert_ptr_null(onward_files_warning());
+        put("deep", "w", "1");
+        ck_assert_pstr_eq(onward_files_warning(),
+                          "deep: cannot be put back after a failure: its whole path is too long");
+        DO(unlink("deep"));
+        while (depth-- > 0) {
+            DO(chdir(".."));
+            DO(rmdir(name));
+        }
+    }
+}
+END_TEST
+
 START_TEST(misuse_is_an_error_with_a_text)
 {
     ck_assert_int_eq(onward_files_arrive(), ONWARD_ERR_ORDER);
@@ -397,6 +423,7 @@ int main(void)
                             files_of_others_are_left_alone,
                             a_copied_project_leaves_the_first_one_alone,
                             the_mark_of_a_rehearsed_failure_stays,
+                            a_change_beyond_the_longest_path_gets_a_warning,
                             misuse_is_an_error_with_a_text};
     return run_tests("rollback", tests, sizeof tests / sizeof *tests);
 }
