@@ -225,7 +225,7 @@ static void start(struct supervision *s, bool by_standby)
         hand_on_progress(s, false);
     }
     s->task.watch = s->next_watch;
-    s->next_watch.events_fd = -1;
+    s->next_watch = (struct watch){.events_fd = -1};
     cause_begin(&s->cause);
     s->monitor.losses.poison[0] = '\0';
     monitor_begin(&s->monitor);
