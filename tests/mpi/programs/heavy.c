@@ -1,6 +1,7 @@
 /* heavy.c - fixed ranks that sleep, each with its own state, which it checks after every start.
  *
- *     heavy BYTES FILE        runs until FILE exists */
+ *     heavy BYTES FILE        runs until FILE exists; FILE.held keeps it within a step */
+#include <limits.h>
 #include <mpi.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,17 @@ static void check(const long *state, size_t count, int rank, long step)
         if (state[i] != (step > 0 ? random() : 0))
             MPI_Abort(MPI_COMM_WORLD, 3);
     fprintf(stderr, "rank %d runs on %s from step %ld\n", rank, host, step);
+}
+
+static void hold(const char *file)
+{
+    char held[PATH_MAX];
+    snprintf(held, sizeof held, "%s.held", file);
+    for (int turn = 0; access(held, F_OK) == 0; turn++) {
+        if (turn == 0)
+            fputs("held\n", stderr);
+        usleep(STEP_US);
+    }
 }
 
 int main(int argc, char **argv)
@@ -42,6 +54,8 @@ int main(int argc, char **argv)
         for (size_t i = 0; step == 0 && i < count; i++)
             state[i] = random();
         usleep(STEP_US);
+        if (rank == 0)
+            hold(argv[2]);
         ends = access(argv[2], F_OK) == 0;
         MPI_Allreduce(MPI_IN_PLACE, &ends, 1, MPI_INT, MPI_MAX, MPI_COMM_WORLD);
     }
