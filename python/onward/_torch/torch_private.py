@@ -3,6 +3,7 @@
 _script/data/loaders.py also replaces private methods of the DataLoader's iterators.
 """
 import contextlib
+import functools
 import inspect
 import os
 import re
@@ -23,7 +24,6 @@ HOOK_TABLES = ("_backward_hooks", "_post_accumulate_grad_hooks")  # of a tensor
 MODULE_TABLES = ("_modules", *TENSOR_TABLES)
 # The last is a flag of transformers, which says that hooks are registered.
 _MODULE_INTERNALS = frozenset((*vars(torch.nn.Module()), "_output_capturing_hooks_installed"))
-_CALLER_OF_STEP_HOOKS = torch.optim.Optimizer.profile_hook_step(lambda: None).__code__
 # Classes for the tables of _variables. Before PyTorch 2.4 a GPU's events and streams lack the public bases.
 EVENTS, STREAMS = ("torch.Event", "torch._CudaEventBase"), ("torch.Stream", "torch._CudaStreamBase")
 COMPILER_CONTEXT, GRAPH_NODE, PROFILE = \
@@ -223,8 +223,14 @@ def watch_optimizers(note: Callable[[Any], None]) -> None:
     torch.optim.Optimizer._patch_step_function = patch_step
 
 
+@functools.lru_cache(maxsize=None)
+def _find_caller_of_step_hooks() -> Any:
+    """PyTorch 1.13 imports this module too, and has no such hooks."""
+    return torch.optim.Optimizer.profile_hook_step(lambda: None).__code__
+
+
 def _calls_step_hooks(function: Any) -> bool:
-    return getattr(function, "__code__", None) is _CALLER_OF_STEP_HOOKS
+    return getattr(function, "__code__", None) is _find_caller_of_step_hooks()
 
 
 def has_lost_step_hooks(optimizer: Any) -> bool:
