@@ -2,6 +2,7 @@
 
 While the file $CUES/hold exists, rank 1 waits in step 12. It leaves its number and a child's variables there.
 """
+import gc
 import os
 import socket
 import subprocess
@@ -35,6 +36,9 @@ def train(rank):
             optimizer.step()
             optimizer.zero_grad()
             print(step, model.module.weight.tolist(), file=log, flush=True)
+    # While DDP holds the group, gloo's threads live on. One that takes the GIL during Python's exit aborts.
+    del model
+    gc.collect()
     torch.distributed.destroy_process_group()
 
 

@@ -1,5 +1,6 @@
 """Meets the troubles of tests/mpi/programs/troubled.c, by the same files in $CUES, as a script with two ranks."""
 import errno
+import gc
 import os
 import time
 
@@ -39,4 +40,6 @@ for step in range(STEPS):
             print(step, file=file)
 if dist.get_rank() == 0:
     print(f"weight {model.module.weight.item():.9f}")
+del model  # See tests/packages/ddp.py.
+gc.collect()
 dist.destroy_process_group()

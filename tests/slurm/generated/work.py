@@ -1,4 +1,5 @@
 """The training of generated jobs. It has the arguments and the files of work.c."""
+import gc
 import os
 import sys
 import time
@@ -56,4 +57,6 @@ if rank == 0 and end == STEPS:
 elif rank == 0:
     torch.save((end, net.state_dict()), folder / "last")
 if size > 1:
+    del model  # See tests/packages/ddp.py.
+    gc.collect()
     torch.distributed.destroy_process_group()
