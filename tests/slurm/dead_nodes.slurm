@@ -71,6 +71,34 @@ END
     is_right "$1" 2
 }
 
+# The first allocation ends without n1, and the line of the second names it again. It dies there before the step has a task.
+early() {
+    printf '%s\n' '#!/bin/sh' "while [ -e '$work/hold' ]; do sleep 0.1; done" >prolog
+    chmod +x prolog
+    submit "$1" -N 3 --ntasks-per-node=1 -c 2 --no-kill --open-mode=append <<END
+onward srun --task $1 --prolog='$work/prolog' -N 2 -n 2 -w n0,n1 ./count $1
+END
+    counts_on "$1"
+    "$lab" crash n1
+    await_event 60 "$1" relaunch
+    counts_on "$1"
+    replace n1
+    touch hold
+    lineups=$(events "$1" epoch)
+    at_login scontrol requeue "$job"
+    at_once "$job"
+    await_event 120 "$1" epoch $((lineups + 1))
+    restarts=$(events "$1" relaunch)
+    "$lab" crash n1
+    await_event 60 "$1" relaunch $((restarts + 1))
+    rm hold
+    counts_on "$1"
+    replace n1
+    completes 1
+    has_gone_on "$1"
+    is_right "$1" 2
+}
+
 # A node that is quarantined stays with a job that cannot do without it.
 needed() {
     submit "$1" -N 3 --ntasks-per-node=1 -c 2 --open-mode=append <<END
@@ -89,4 +117,4 @@ END
     is_right "$1" 3
 }
 
-each_case outlives reranks later later_onward staged needed
+each_case outlives reranks later later_onward staged early needed

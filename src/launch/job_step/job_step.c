@@ -212,6 +212,20 @@ static bool is_spare(const struct job_step *step, uint32_t host)
     return step->task->places->list[host].share == 0;
 }
 
+/* The layout may be that of an earlier allocation. Where the launcher chooses the nodes, no host is
+ * a spare until the step has been found. */
+static void mark_spares(const struct job_step *step)
+{
+    const struct step_start *start = &step->start;
+    bool are_nodes_known = start->launcher.pid <= 0 || step->nodes.is_directed ||
+                           start->search.is_complete || start->roll.is_complete;
+    for (uint32_t host = 0; host < step->task->places->count; host++)
+        task_tell(step->task,
+                  (struct supervisor_event){.type = SUPERVISOR_HOST_SPARE,
+                                            .host = host,
+                                            .flag = are_nodes_known && is_spare(step, host)});
+}
+
 static int seat_members(struct job_step *step, bool has_step, struct allotment *allotment,
                         struct error *error)
 {
@@ -225,10 +239,7 @@ static int seat_members(struct job_step *step, bool has_step, struct allotment *
         places->list[host].share = 0;
     for (uint32_t member = 0; member < step->seat_count; member++)
         places->list[step->seats[member]].share++;
-    for (uint32_t host = 0; host < places->count; host++)
-        task_tell(step->task, (struct supervisor_event){.type = SUPERVISOR_HOST_SPARE,
-                                                        .host = host,
-                                                        .flag = is_spare(step, host)});
+    mark_spares(step);
     allotment->member_count = step->seat_count;
     allotment->command.seats_file = places->is_alone ? NULL : step->seats_path;
     int code = rundir_update_task(step->task->settings->rundir, step->rank_count, -1, error);
@@ -310,6 +321,7 @@ static void note_nodes(struct job_step *step)
 {
     if (step->record.line_nodes.count == 0 && step->start.search.is_complete)
         step_record_note_line_nodes(&step->record, step->task->places);
+    mark_spares(step);
     save_record(step);
 }
 
