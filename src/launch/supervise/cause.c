@@ -92,8 +92,9 @@ bool cause_sees_outage(const struct cause *cause)
 bool cause_excuses_hosts(const struct cause *cause)
 {
     const struct program_failure failure = diagnose(cause, &(int){0});
-    return cause_sees_outage(cause) || supervisor_sees_bug(&cause->task->supervisor, &failure,
-                                                           monitor_newest_step(cause->monitor));
+    return (failure.is_known && cause->diagnosis.is_seconded) || cause_sees_outage(cause) ||
+           supervisor_sees_bug(&cause->task->supervisor, &failure,
+                               monitor_newest_step(cause->monitor));
 }
 
 /* Returns the process whose exit ended the incarnation, or NULL if none is known. After the loss of

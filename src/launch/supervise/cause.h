@@ -41,7 +41,7 @@ void cause_take_memory_kill(struct cause *cause, uint32_t host, int64_t limit_mi
 /* Takes the call by which a member tells how its rank has ended. */
 void cause_take_rank_end(struct cause *cause, const json_t *call);
 /* By what is known so far: whether the incarnation fails for an outage, and whether it fails for
- * that or for a bug. */
+ * that, for a bug, or for an error that several hosts have had. */
 bool cause_sees_outage(const struct cause *cause);
 bool cause_excuses_hosts(const struct cause *cause);
 

@@ -9,13 +9,17 @@
 /* A line of the output explains a failure only if that follows so soon. */
 static const double recent_s = 10;
 
+static uint64_t sign(const char *ended, const char *error)
+{
+    return XXH64(error, strlen(error), XXH64(ended, strlen(ended), 0));
+}
+
 /* `ended` is from notice_name_end. */
 static void take(struct diagnosis *diagnosis, const char *ended, const char *error)
 {
     struct notice end = notice_read_end(ended);
-    uint64_t signature = XXH64(error, strlen(error), XXH64(ended, strlen(ended), 0));
     *diagnosis = (struct diagnosis){
-        .is_taken = true, .is_own = notice_is_own_end(&end), .signature = signature};
+        .is_taken = true, .is_own = notice_is_own_end(&end), .signature = sign(ended, error)};
 }
 
 /* A resident program reports its exceptions by itself, and the members end the task for them. */
@@ -29,11 +33,19 @@ void diagnosis_take_event(struct diagnosis *diagnosis, const json_t *event)
     diagnosis->step = step;
 }
 
+/* A sick host can make its peers fail alike in the setup, in a GPU's collective, or with a bare
+ * exit status. Such failures therefore do not second each other. */
 void diagnosis_take_call(struct diagnosis *diagnosis, const json_t *call)
 {
+    const char *ended = event_text(call, "ended"), *error = event_text(call, "text");
+    const char *host = event_text(call, "host");
+    diagnosis->is_seconded |=
+        diagnosis->is_of_rank && !diagnosis->is_early && !diagnosis->is_of_device && *error &&
+        sign(ended, error) == diagnosis->signature && strcmp(host, diagnosis->host) != 0;
     if (diagnosis->is_of_rank || (diagnosis->is_taken && !diagnosis->is_own))
         return;
-    take(diagnosis, event_text(call, "ended"), event_text(call, "text"));
+    take(diagnosis, ended, error);
+    snprintf(diagnosis->host, sizeof diagnosis->host, "%s", host);
     diagnosis->is_of_rank = true;
     diagnosis->is_early = json_is_true(json_object_get(call, "early"));
     diagnosis->is_of_device = json_is_true(json_object_get(call, "device"));
@@ -106,7 +118,7 @@ struct program_failure diagnosis_make(const struct diagnosis *diagnosis,
         .has_fault = outage_is_fault(*errno_value),
         .lacks_file = *errno_value == ENOENT,
         .is_early = found.is_early,
-        .may_be_host = task->places->count > 1 && *errno_value == 0 &&
+        .may_be_host = task->places->count > 1 && *errno_value == 0 && !found.is_seconded &&
                        (found.is_of_device || can_avoid_host(task, found.is_early)),
         .signature = found.signature};
 }

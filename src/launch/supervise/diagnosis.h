@@ -12,6 +12,8 @@ struct diagnosis {
     bool is_of_rank;   /* Its member has told of it. The other fields are 0 otherwise. */
     bool is_early;     /* at a place that the task has passed before */
     bool is_of_device; /* The error speaks of a GPU, of memory, or of a helper's death. */
+    bool is_seconded;  /* A rank on another host has had the same error, so no host explains it. */
+    char host[RUNDIR_HOST_BYTES];
     int errno_value;
     int64_t step;
     uint64_t signature; /* is equal for failures that are alike, on whichever rank */
