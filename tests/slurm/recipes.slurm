@@ -46,6 +46,7 @@ END
 work_done() { (cd "$1" && sh -c "$progress" 2>/dev/null) || true; }
 has_done() { [ $(($(work_done "$folder") * 5)) -ge $((whole * $1)) ] || is_over "$job"; } # FIFTHS
 ranks_on() { on "$1" "pgrep -x '${line%% *}'" || true; }
+find_lost_node() { for lost_node in n1 n2; do [ -z "$(ranks_on $lost_node)" ] || return 0; done; return 1; }
 signal_ranks() { for node in $nodes; do for pid in $(ranks_on "$node"); do on "$node" "kill -$1 $pid"; done; done; }
 said() { [ "$(grep -c "$1" "$work/$job_name.log")" -ge "$2" ]; } # TEXT COUNT
 meets_limit() { # NUMBER
@@ -91,8 +92,8 @@ for code in ${CODES:-gromacs espresso cp2k openfoam lammps}; do
     at_login scontrol update "JobId=$job" TimeLimit=20
     at_once "$job"
     await 100 said 'runs with the recipe' 3
+    await 100 find_lost_node # The last stop may have come after three fifths already.
     await 300 has_done 3
-    if [ -n "$(ranks_on n1)" ]; then lost_node=n1; else lost_node=n2; fi
     "$lab" crash $lost_node
     job_ends 600 "$job" COMPLETED 0:0
     said 'goes on from' 3 || fail "$code has not gone on three times"
