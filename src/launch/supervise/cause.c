@@ -401,8 +401,11 @@ static void fail(struct cause *cause, const char *what, const char *why)
     task->result->program_status = task->settings->plain
                                        ? cause->monitor->plain->status
                                        : task->supervisor.run.aftermath.culprit.exit_status;
-    /* A member ends as its rank has, so mpirun has the status that srun would have had. */
+    /* srun would have had the rank's status. A member ends as its rank has, but mpirun may report
+     * the abort of another member instead. */
     const struct child *mpirun = &cause->monitor->mpirun->child;
+    if (task->settings->job_step && !task->result->program_status)
+        task->result->program_status = cause->diagnosis.exit_status;
     if (task->settings->job_step && !task->result->program_status && WIFEXITED(mpirun->status))
         task->result->program_status = WEXITSTATUS(mpirun->status);
 }

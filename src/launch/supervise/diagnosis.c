@@ -47,6 +47,7 @@ void diagnosis_take_call(struct diagnosis *diagnosis, const json_t *call)
     take(diagnosis, ended, error);
     snprintf(diagnosis->host, sizeof diagnosis->host, "%s", host);
     diagnosis->is_of_rank = true;
+    diagnosis->exit_status = notice_read_end(ended).exit_status;
     diagnosis->is_early = json_is_true(json_object_get(call, "early"));
     diagnosis->is_of_device = json_is_true(json_object_get(call, "device"));
     diagnosis->errno_value = (int)event_number(call, "errno");
