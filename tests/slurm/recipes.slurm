@@ -94,7 +94,7 @@ for code in ${CODES:-gromacs espresso cp2k openfoam lammps}; do
     await 100 said 'runs with the recipe' 3
     await 100 find_lost_node # The last stop may have come after three fifths already.
     await 300 has_done 3
-    "$lab" crash $lost_node
+    "$lab" crash "$lost_node"
     job_ends 600 "$job" COMPLETED 0:0
     said 'goes on from' 3 || fail "$code has not gone on three times"
     [ "$(cat "$folder/counted")" = ended ] || fail "$code: the script's next line has not run once"
@@ -103,8 +103,8 @@ for code in ${CODES:-gromacs espresso cp2k openfoam lammps}; do
     for file in $near; do is_near "$plain/$file" "$folder/$file" || fail "$code: $file differs"; done
     (cd "$inputs/$code" && find . -type f) | while read -r file; do cmp "$inputs/$code/$file" "$folder/$file"; done || fail "$code: an input was edited"
     grep '^onward' "$work/$job_name.log"
-    at_login scontrol update NodeName=$lost_node State=DOWN Reason=lost || true
-    "$slurm" boot $lost_node
-    at_login scontrol update NodeName=$lost_node State=RESUME || true
+    at_login scontrol update "NodeName=$lost_node" State=DOWN Reason=lost || true
+    "$slurm" boot "$lost_node"
+    at_login scontrol update "NodeName=$lost_node" State=RESUME || true
 done
 nothing_runs
