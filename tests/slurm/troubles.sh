@@ -44,6 +44,7 @@ outlives_troubles() {
     begin bug crash 60 "$verb --task bug $*"
     job_ends 300 "$job" FAILED 1:0
     said 'step 60 is saved'
+    [ "$(record "$job" Restarts)" = 0 ] || fail "a bug has requeued the job"
     rm "$cues/crash"
     again "$verb --task bug $*"
     ends_right

@@ -12,5 +12,4 @@ right=$(CUES=$work "$python" -m torch.distributed.run --standalone --nproc-per-n
 variables="PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 GLOO_SOCKET_IFNAME=eth0 OMP_NUM_THREADS=1 WORLD_SIZE=2 MASTER_ADDR=n0 MASTER_PORT=29500"
 repeated_steps=4 # The restore checks itself by them.
 outlives_troubles srun "sh -c 'RANK=\$SLURM_PROCID exec $python $script'"
-! grep -q 'back into the queue' "$work/bug.log" || fail "a bug has requeued the job"
 nothing_runs

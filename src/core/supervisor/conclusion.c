@@ -220,8 +220,10 @@ enum task_ending conclusion_of_restart(struct supervisor *s)
     enum task_ending refusal = find_refusal(s);
     if (refusal == ENDING_NONE)
         return ENDING_NONE;
-    /* The status "too few workers" stays unless the program is at fault: other hosts may help. */
-    bool is_program = (s->budget.stuck >= BUDGET_STUCK_LIMIT && after->has_crashes) ||
+    /* The status "too few workers" stays unless the program is at fault: other hosts may help.
+     * The start that first reached a step has failed there too, although it was not stuck. */
+    int starts_at_step = s->budget.stuck + 1;
+    bool is_program = (starts_at_step >= BUDGET_STUCK_LIMIT && after->has_crashes) ||
                       (refusal == ENDING_REPEATED && after->failure.is_known);
     if (s->run.outcome == OUTCOME_ENDED && !is_program)
         return ENDING_AS_REPORTED;

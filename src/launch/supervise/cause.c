@@ -531,7 +531,7 @@ static void end_stopped(struct cause *cause, enum task_ending ending)
 }
 
 /* If the members have ended the incarnation, their text does not say how the workers died. */
-static void end_repeated(struct cause *cause)
+static void fail_with_losses(struct cause *cause, const char *why)
 {
     char losses[256] = "", what[CAUSE_BYTES + sizeof losses + 2];
     const struct task *task = cause->task;
@@ -539,7 +539,7 @@ static void end_repeated(struct cause *cause)
         losses_describe(&cause->monitor->losses, task->settings->rundir, task->watch.status.step,
                         losses, sizeof losses);
     snprintf(what, sizeof what, "%s%s%s", cause->text, *losses ? ": " : "", losses);
-    fail(cause, what, "it did so in the start before, too, and is not started again");
+    fail(cause, what, why);
 }
 
 static void end_outage(struct cause *cause)
@@ -598,13 +598,13 @@ static void conclude(struct cause *cause, enum task_ending ending)
             fail(cause, cause->text, "it is not started again");
         break;
     case ENDING_REPEATED:
-        end_repeated(cause);
+        fail_with_losses(cause, "it did so in the start before, too, and is not started again");
         break;
     case ENDING_STUCK:
         end_stuck(cause);
         break;
     case ENDING_NO_BUDGET:
-        fail(cause, cause->text, "no restart is left (--max-restarts)");
+        fail_with_losses(cause, "no restart is left (--max-restarts)");
         break;
     case ENDING_OUTAGE:
         end_outage(cause);

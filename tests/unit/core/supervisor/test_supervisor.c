@@ -216,6 +216,33 @@ START_TEST(a_failure_that_repeats_ends_the_task)
 }
 END_TEST
 
+/* All workers die in each start, until no restart is left. */
+static const struct {
+    int64_t steps[4];
+    bool has_crashes;
+    enum task_ending ending;
+} wipeouts[] = {{{60, 60, 60, 60}, true, ENDING_STUCK},
+                {{45, 60, 60, 60}, true, ENDING_NO_BUDGET},
+                {{30, 45, 60, 60}, true, ENDING_AS_REPORTED},
+                {{45, 60, 60, 60}, false, ENDING_AS_REPORTED}};
+
+START_TEST(three_crashes_at_one_step_are_no_lack_of_workers)
+{
+    policy.max_restarts = 3;
+    run_with(4);
+    aftermath.has_crashes = wipeouts[_i].has_crashes;
+    for (int start = 0; start < 4; start++) {
+        aftermath.step = wipeouts[_i].steps[start];
+        report((struct task_progress){.is_too_few = true});
+        end_with(OUTCOME_ENDED);
+        tell(SUPERVISOR_MPIRUN_EXITED, 0, false);
+        wait_for(start < 3 ? DO_START : DO_END);
+    }
+    ck_assert_int_eq(s.starts, 4);
+    ck_assert_int_eq(s.ending, wipeouts[_i].ending);
+}
+END_TEST
+
 START_TEST(the_first_outcome_in_the_list_counts)
 {
     run_with(4);
@@ -420,6 +447,7 @@ int main(void)
     tcase_add_test(tests, the_time_of_an_incarnation_with_progress_shortens_the_pause);
     tcase_add_test(tests, the_pause_doubles_until_no_restart_is_left);
     tcase_add_loop_test(tests, a_failure_that_repeats_ends_the_task, 0, 2);
+    tcase_add_loop_test(tests, three_crashes_at_one_step_are_no_lack_of_workers, 0, 4);
     tcase_add_loop_test(tests, the_first_outcome_in_the_list_counts, 0, 2);
     tcase_add_test(tests, a_kill_does_not_change_the_outcome);
     tcase_add_test(tests, a_sweep_lasts_while_a_keeper_waits_for_dying_processes);
