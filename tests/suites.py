@@ -26,7 +26,7 @@ class Test(NamedTuple):
     path: str
     variant: str
     scope: str
-    period: int  # In its own scope the test runs at one commit in so many.
+    period: int  # In its own scope the test runs in one sample of so many.
     part: str
     company: str
     settings: List[str]
@@ -175,10 +175,9 @@ def main() -> int:
     table, scope, begun_s = list(read_table(find_tests())), options.scope, time.monotonic()
     if options.part not in (None, *(parts := dict.fromkeys(test.part for test in table))):
         parser.error(f"--part {options.part}: expected one of {', '.join(parts)}")
-    commit = output_of("git", "-C", str(SOURCE), "rev-parse", "HEAD")
-    sample = os.environ.pop("ONWARD_TEST_SAMPLE", "") or str(int(commit[:4] or "0", 16))
+    sample = os.environ.pop("ONWARD_TEST_SAMPLE", "") or (SOURCE / "tests/sample").read_text().strip()
     if not sample.isdecimal():
-        parser.error(f"ONWARD_TEST_SAMPLE={sample}: expected a whole number")
+        parser.error(f"the sample {sample!r}, of ONWARD_TEST_SAMPLE or tests/sample: expected a whole number")
     tests = table if scope == "all" else list(choose(table, scope, int(sample)))
     wanted = [test for test in tests if options.part in (None, test.part)]
     if options.list:
@@ -193,7 +192,7 @@ def main() -> int:
         parser.error("cannot resume: these sources have no run of --all. Start without --resume")
     if scope != "all":
         os.environ["ONWARD_TEST_SAMPLE"] = sample
-        say(f"the sample follows the commit. ONWARD_TEST_SAMPLE={sample} repeats it, also for a single test")
+        say(f"tests/sample chooses the tests that take turns. ONWARD_TEST_SAMPLE={sample} repeats this choice, also for a single test")
     counts: Counter[str] = collections.Counter()
     for company in AT_ONCE:
         if left := [test for test in wanted if test.company == company and not read_result(test)]:

@@ -37,6 +37,7 @@ END
 touch tests/timed.mpi tests/long.mpi tests/host1.lab tests/host2.lab
 echo 'echo "$WORDS,${ONWARD_TEST_SAMPLE:-all}"' >tests/cases.mpi
 printf '# a reason\n\n^all host1: the log of host1\n' >tests/allowed-skips
+echo 5 >tests/sample
 echo /build >.gitignore
 commit() { git -c user.name=test -c user.email=test@example.invalid -c commit.gpgsign=false commit -q --allow-empty -m test; }
 git init -q . && git add . && commit
@@ -58,8 +59,9 @@ expect 0 'unit cases-a=two words,7 host1 timed-alone' ci ONWARD_TEST_SAMPLE=7
 grep -q ONWARD_TEST_SAMPLE=7 build/output || fail "the log does not tell how to repeat the sample"
 expect 0 'unit cases-a=two words,8 host2 timed-alone' ci ONWARD_TEST_SAMPLE=8
 expect 2 '' ci ONWARD_TEST_SAMPLE=x
-sample=$((0x$(git rev-parse HEAD | cut -c1-4)))
-expect 0 "unit cases-a=two words,$sample host$((2 - sample % 2)) timed-alone" ci
+expect 0 'unit cases-a=two words,5 host1 timed-alone' ci
+commit
+expect 0 'unit cases-a=two words,5 host1 timed-alone' ci
 
 first='unit cases-a=two words,all long host1' rest='host2 timed-alone'
 expect 2 '' 'all --resume'
