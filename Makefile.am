@@ -124,7 +124,7 @@ libonward_la_SOURCES =
 libonward_la_LIBADD = libintercept.la $(onward_parts)
 shared_ldflags = $(AM_LDFLAGS) -shared -no-undefined -version-info 0:0:0
 # libtool passes no run path on from a part. Without it, Python would load the system's libmpi instead of the one of the build.
-libonward_la_LDFLAGS = $(shared_ldflags) $(MPI_LIBS) -export-symbols-regex '^(onward|P?MPI)_'
+libonward_la_LDFLAGS = $(shared_ldflags) $(MPI_LIBS) -export-symbols-regex '^(onward|P?MPI|PMIx)_'
 include src/fixed_ranks/world/files.mk
 include src/scalapack/files.mk
 
@@ -135,7 +135,7 @@ libonward.a: $(libonward_la_LIBADD)
 	$(AM_V_GEN)rm -f $@ libonward-all.o && \
 	parts= && for part in libintercept.a $(onward_parts:.la=.a); do parts="$$parts .libs/$$part"; done && \
 	$(CC) $(CFLAGS) -nostdlib -r -o libonward-all.o -Wl,--whole-archive $$parts && \
-	$(OBJCOPY) --wildcard --keep-global-symbol='onward_*' --keep-global-symbol='*MPI_*' libonward-all.o && \
+	$(OBJCOPY) --wildcard --keep-global-symbol='onward_*' --keep-global-symbol='*MPI_*' --keep-global-symbol=PMIx_Connect libonward-all.o && \
 	$(AR) cr $@ libonward-all.o && $(RANLIB) $@ && rm -f libonward-all.o
 install-exec-local: libonward.a
 	$(MKDIR_P) '$(DESTDIR)$(libdir)' && $(INSTALL_DATA) libonward.a '$(DESTDIR)$(libdir)/libonward.a'

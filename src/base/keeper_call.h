@@ -14,6 +14,10 @@
 /* The address, from the keeper's token. */
 #define CHANNEL_ADDRESS "onward-calls-%.32s"
 
+/* The board's key for each host that an mpirun has lost: the incarnation, and a number from 1. The
+ * value has the host's listed name, and then a line "PMIX_RANK PMIX_NAMESPACE" for each member. */
+#define LOST_HOST_KEY "lost/%lld/%u"
+
 enum { KEEPER_CALL_BYTES = 1 << 17 }; /* the limit of a request, and of an answer */
 
 /* Returns whether this process runs under a launcher, and was given a keeper. */

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,40 +11,39 @@
 
 #include "base/keeper_call.h"
 #include "base/match.h"
+#include "base/process.h"
 
 extern char **environ;
 
 static const char *const of_one_process[] = {
-    "PMIX_", "PMI_", "PRTE_", "OMPI_", SPAWNED_VARIABLE "=", CHANNEL_VARIABLE "=", NULL};
+    "PMIX_", "PMI_", "PRTE_", "OMPI_", SPAWNED_VARIABLE, CHANNEL_VARIABLE "=", NULL};
 
-static bool is_handed_down(const char *entry)
+/* `inherited` has `size` bytes of variables, each with its NUL. */
+static bool is_handed_down(const char *entry, const char *inherited, size_t size)
 {
-    return !begins_with_any(entry, of_one_process) && !strchr(entry, '\n');
+    if (begins_with_any(entry, of_one_process) || strchr(entry, '\n'))
+        return false;
+    for (const char *each = inherited; each < inherited + size; each += strlen(each) + 1)
+        if (!strcmp(each, entry))
+            return begins_with(entry, "ONWARD_"); /* The task's settings are the same everywhere. */
+    return true;
 }
 
-static void name_process_file(const char *path, char name[PATH_MAX])
+int spawned_write(const char *path, pid_t daemon, const char *end_key, struct error *error)
 {
-    snprintf(name, PATH_MAX, "%.*s.pid", PATH_MAX - 5, path);
-}
-
-void spawned_remove(const char *path)
-{
-    char process[PATH_MAX];
-    name_process_file(path, process);
-    unlink(process);
-    unlink(path);
-}
-
-int spawned_write(const char *path, struct error *error)
-{
-    spawned_remove(path); /* a process that is reading the old file keeps it */
+    enum { INHERITED_BYTES = 1 << 21 };
+    unlink(path); /* a process that is reading the old file keeps it */
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
     if (!file)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
+    char *inherited = daemon > 0 ? malloc(INHERITED_BYTES) : NULL;
+    size_t size = inherited ? process_read_file(daemon, "environ", inherited, INHERITED_BYTES) : 0;
     for (char **entry = environ; *entry; entry++)
-        if (is_handed_down(*entry))
+        if (is_handed_down(*entry, inherited ? inherited : "", size))
             fprintf(file, "%s\n", *entry);
+    free(inherited);
+    fprintf(file, SPAWNED_END_VARIABLE "=%s\n", end_key);
     bool is_whole = !ferror(file);
     if (fclose(file) != 0 || !is_whole)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
@@ -77,31 +75,4 @@ bool spawned_take_environment(const char *prefix)
     if (file)
         fclose(file);
     return path != NULL;
-}
-
-void spawned_tell_process(void)
-{
-    char name[PATH_MAX];
-    const char *path = getenv(SPAWNED_VARIABLE);
-    if (!path)
-        return;
-    name_process_file(path, name);
-    int fd = open(name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return; /* without the PID, the spawner waits for the full time limit */
-    dprintf(fd, "%ld\n", (long)getpid());
-    close(fd);
-}
-
-pid_t spawned_process(const char *path)
-{
-    long pid = 0;
-    char name[PATH_MAX];
-    name_process_file(path, name);
-    FILE *file = fopen(name, "re");
-    if (file && fscanf(file, "%ld\n", &pid) != 1)
-        pid = 0;
-    if (file)
-        fclose(file);
-    return (pid_t)pid;
 }

@@ -13,31 +13,22 @@
 #include "base/error.h"
 
 #define SPAWNED_VARIABLE "ONWARD_SPAWNED"
-/* The launcher sets this where a spawn works on any host of the running mpirun. */
-#define REMOTE_SPAWNS_VARIABLE "ONWARD_REMOTE_SPAWNS"
+/* Names a key of the launcher's board, which onward-rank sets when a spawned program has ended. */
+#define SPAWNED_END_VARIABLE "ONWARD_SPAWNED_END"
 
 /* RANK_PROGRAM is the parent of every program that onward starts under mpirun. For a spawned
  * program, its arguments are RANK_SPAWNED, the program's file, and the program's argv. */
 #define RANK_PROGRAM "onward-rank"
 #define RANK_SPAWNED "--spawned"
 
-/* Writes this process's environment to a private file, without MPI's per-process variables. Removes
- * the PID file of an earlier spawn. */
-int spawned_write(const char *path, struct error *error);
-
-/* Removes the environment file and the PID file. Call this once the process has started or failed
- * to start. */
-void spawned_remove(const char *path);
+/* Writes this process's environment to a private file, without MPI's per-process variables. It also
+ * leaves out what the process `daemon` has too, unless that is 0. Such variables may belong to this
+ * host, and the new process gets them from its own daemon. */
+int spawned_write(const char *path, pid_t daemon, const char *end_key, struct error *error);
 
 /* Sets the file's variables whose names begin with prefix, and returns whether this process was
  * spawned. Use the prefix "" only before the program begins, since the program may set variables
  * itself. */
 bool spawned_take_environment(const char *prefix);
-
-/* Writes a spawned process's PID beside the environment file. */
-void spawned_tell_process(void);
-
-/* Returns the PID that spawned_tell_process wrote, or 0 if there is none yet. */
-pid_t spawned_process(const char *path);
 
 #endif

@@ -58,16 +58,17 @@ static uint32_t meant_count(const struct controller *state, const struct control
     return count;
 }
 
-/* Lowers the desired size, so that drained workers are replaced by spares but not by spawns. The
- * size never falls below min_workers. */
+/* Lowers the desired size, so that a drained worker is replaced only by a spare. The workers of a
+ * drained host are also spawned on other hosts. The size never falls below min_workers. */
 static void expect_fewer(struct controller *state)
 {
     struct controller_plain *plain = &state->plain;
-    uint32_t usable = roster_usable_count(&state->roster) + roster_vacant_count(&state->roster);
+    uint64_t usable = roster_usable_count(&state->roster) + roster_vacant_count(&state->roster);
+    usable += change_may_spawn(plain) ? plain->halt.free_slots : 0;
     if (usable < plain->policy.min_workers)
         usable = plain->policy.min_workers;
     if (plain->desired > usable)
-        plain->desired = usable;
+        plain->desired = (uint32_t)usable;
 }
 
 static void request_drain(struct controller *state, const struct controller_event *event,
@@ -84,6 +85,7 @@ static void request_drain(struct controller *state, const struct controller_even
         else if (is_meant(member, event))
             member->shown.state = MEMBER_DRAINING;
     }
+    state->plain.halt.free_slots = event->member ? 0 : event->count;
     if (defers)
         return;
     expect_fewer(state);

@@ -97,6 +97,7 @@ struct end_progress {
 /* In a task with kept shards, workers leave only while all halt at the step of a checkpoint. */
 struct halt_progress {
     uint32_t scale_count; /* of a deferred REQUEST_SCALE; 0: none */
+    uint32_t free_slots;  /* on other hosts than the one that was drained last */
     uint8_t has_shards;
     uint8_t defers;     /* a scale or a drain is deferred */
     uint8_t restarts;   /* the requested stop is for a restart, which may leave workers out */

@@ -145,24 +145,20 @@ static char *put_host(char *begin, char *at, const char *name, uint32_t slots)
 }
 
 bool place_choose(const char *hosts, uint32_t wanted,
-                  uint32_t (*used)(const void *context, const char *name), const void *context,
-                  struct placement *place)
+                  uint32_t (*count_free)(const void *context, const char *name, uint32_t slots),
+                  const void *context, char *chosen, uint32_t *count)
 {
-    struct slots host, best = {.free = 0};
-    *place = (struct placement){.count = wanted};
-    if (*hosts == '\0')
-        return true;
-    while (*hosts) {
+    struct slots host;
+    char *end = chosen;
+    *count = *hosts ? 0 : wanted;
+    for (*end = '\0'; *hosts && *count < wanted; *end = '\0') {
         if (!read_host(&hosts, &host))
             return false;
-        uint32_t taken = used(context, host.name);
-        host.free = host.free > taken ? host.free - taken : 0;
-        if (host.free > best.free && strlen(host.name) + 1 + NUMBER_BYTES < sizeof place->hosts)
-            best = host;
+        uint32_t taken = count_free(context, host.name, host.free);
+        taken = taken < wanted - *count ? taken : wanted - *count;
+        end = taken > 0 ? put_host(chosen, end, host.name, taken) : end;
+        *count += taken;
     }
-    place->count = best.free < wanted ? best.free : wanted;
-    if (place->count > 0)
-        *put_host(place->hosts, place->hosts, best.name, place->count) = '\0';
     return true;
 }
 

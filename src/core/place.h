@@ -1,4 +1,4 @@
-/* place.h - chooses the host for new members, and compares host names.
+/* place.h - chooses the hosts for new members, and compares host names.
  *
  * A host has a listed name, from the host list, and an own name, which it reports itself. The
  * parameter `names` maps one to the other as NAME=OWN,... */
@@ -9,20 +9,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { PLACE_TEXT_BYTES = 240, PLACE_NAME_BYTES = 256 };
+enum { PLACE_NAME_BYTES = 256 };
 
-/* Where `count` new members go. hosts is NAME:COUNT, or "" for any host. */
-struct placement {
-    uint32_t count;
-    char hosts[PLACE_TEXT_BYTES];
-};
-
-/* Places up to `wanted` members on one host; place->count is 0 if no slot is free. hosts is
- * NAME:SLOTS,... or "" for one host without a limit. used() returns how many slots of a host are
- * taken. Returns false if hosts is malformed. */
+/* Places up to `wanted` members on the first hosts that have room, and sets *count to their number.
+ * hosts is NAME:SLOTS,... or "" for one host without a limit. count_free() returns how many of a
+ * host's slots are free. `chosen` gets NAME:COUNT,... and needs as much room as `hosts`. Returns
+ * false if hosts is malformed. */
 bool place_choose(const char *hosts, uint32_t wanted,
-                  uint32_t (*used)(const void *context, const char *name), const void *context,
-                  struct placement *place);
+                  uint32_t (*count_free)(const void *context, const char *name, uint32_t slots),
+                  const void *context, char *chosen, uint32_t *count);
 
 /* Applies `changes` to `hosts`; both are NAME:SLOTS,... A change can raise a host's slot count, or
  * remove the host with NAME:0. Other reductions are ignored. A host matches by either of its names.

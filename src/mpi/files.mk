@@ -6,6 +6,8 @@ libonwardmpi_la_SOURCES = \
 	src/mpi/meeting.h \
 	src/mpi/outbox.c \
 	src/mpi/outbox.h \
+	src/mpi/pmix_calls.c \
+	src/mpi/pmix_calls.h \
 	src/mpi/program_calls.c \
 	src/mpi/program_calls.h \
 	src/mpi/sum_exchange.c \

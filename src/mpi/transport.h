@@ -166,8 +166,8 @@ struct transport_spawn {
     const char *program;
     char **arguments; /* without the program's name; NULL at the end */
     uint32_t count;
-    const char *host;        /* a list as for mpirun's --host; NULL for any host */
-    const char *environment; /* NAME=VALUE; this and host must each fit TRANSPORT_INFO_BYTES */
+    const char *host_file;   /* has a line with each newcomer's host; NULL for any host */
+    const char *environment; /* NAME=VALUE; this and host_file must each fit TRANSPORT_INFO_BYTES */
 };
 enum transport_newcomers { NEWCOMERS_NONE, NEWCOMERS_PREPARE, NEWCOMERS_READY, NEWCOMERS_LOST };
 /* The controller spawns newcomers and sends `news` to each. The call blocks until they have

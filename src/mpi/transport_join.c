@@ -159,6 +159,7 @@ int transport_enter(struct transport *transport)
         !say_word(transport, merge(transport, true, &join), &join))
         return ONWARD_ERR_LOST;
     enter_merged(transport, join.merged);
+    transport->own = transport->bridge = MPI_COMM_NULL; /* As the controller, it spawns alone. */
     return ONWARD_OK;
 }
 

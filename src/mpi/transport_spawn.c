@@ -14,6 +14,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "mpi/pmix_calls.h"
 #include "mpi/transport_internal.h"
 #include "mpi/ulfm.h"
 
@@ -108,11 +109,13 @@ static MPI_Info describe_spawn(const struct transport_spawn *spawn)
 {
     MPI_Info info;
     assert(strlen(spawn->environment) < TRANSPORT_INFO_BYTES);
-    assert(!spawn->host || strlen(spawn->host) < TRANSPORT_INFO_BYTES);
+    assert(!spawn->host_file || strlen(spawn->host_file) < TRANSPORT_INFO_BYTES);
     MPI_Info_create(&info);
     MPI_Info_set(info, "PMIX_ENVAR", spawn->environment);
-    if (spawn->host)
-        MPI_Info_set(info, "host", spawn->host);
+    if (spawn->host_file) { /* mpirun still counts the slots of dead processes as taken. */
+        MPI_Info_set(info, "hostfile", spawn->host_file);
+        MPI_Info_set(info, "map_by", "seq:OVERSUBSCRIBE");
+    }
     return info;
 }
 
@@ -126,9 +129,11 @@ int transport_spawn(struct transport *transport, const struct transport_spawn *s
         return code;
     MPI_Info info = describe_spawn(spawn);
     int *codes = calloc(spawn->count, sizeof *codes);
+    pmix_skip_connect(true);
     code = codes ? MPI_Comm_spawn(spawn->program, spawn->arguments, (int)spawn->count, info, 0,
                                   transport->own, &inter, codes)
                  : MPI_ERR_NO_MEM;
+    pmix_skip_connect(false);
     free(codes);
     MPI_Info_free(&info);
     transport->ever_changed = true;

@@ -139,6 +139,9 @@ static int open_on_rank(struct onward *ow)
     if (!sums_create(ow) || !ow->marks.watchdog)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory or thread to open");
     code = verify_create(ow);
+    if (code == ONWARD_OK && transport_has_fault_tolerance(ow->transport))
+        code =
+            lost_hosts_begin(ow->run.incarnation, &ow->worker->bell, &ow->lost_hosts, &ow->error);
     return code == ONWARD_OK ? marks_begin(ow) : code;
 }
 
@@ -160,6 +163,7 @@ static void release(struct onward *ow)
     step_errors_close();
     worker_checkpoint_release(ow); /* may block, so the watchdog must still exist */
     control_destroy(ow);
+    lost_hosts_end(ow->lost_hosts);
     transport_finish(ow->transport);
     marks_end(ow); /* heartbeats must continue while MPI shuts down, which can be slow */
     partner_stop(flight_partner(ow));

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "base/shield.h"
-#include "base/spawned.h"
 #include "launch/batch/batch.h"
 #include "launch/programs/find.h"
 #include "launch/programs/library_use.h"
@@ -108,9 +107,8 @@ void settings_export(const struct launch_options *options, const char *base,
     farm_environment_export(task_kind_of(record)->starts_commands);
 }
 
-void settings_export_spawns(bool can_spawn, bool reaches_hosts)
+void settings_export_spawns(bool can_spawn)
 {
-    export_number(REMOTE_SPAWNS_VARIABLE, 1, can_spawn && reaches_hosts);
     export_number("ONWARD_NO_SPAWN", 1, !can_spawn);
 }
 

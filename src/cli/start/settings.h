@@ -14,7 +14,7 @@ void settings_export(const struct launch_options *options, const char *base,
  * other tasks. Also exports that time to the members. */
 double settings_export_grace(const struct task_record *record);
 
-/* Tells the members whether this MPI can spawn, and whether also on other hosts. */
-void settings_export_spawns(bool can_spawn, bool reaches_hosts);
+/* Tells the members whether this MPI can spawn. */
+void settings_export_spawns(bool can_spawn);
 
 #endif

@@ -332,8 +332,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     if (options->step_count >= 0 &&
         rundir_update_task(rundir, record->subtask_count, record->step_count, &error) != ONWARD_OK)
         return say_error(&error);
-    settings_export_spawns(mpi_probe_allows_spawns(&allotment->command),
-                           command_may_outlive_hosts(&allotment->command));
+    settings_export_spawns(mpi_probe_allows_spawns(&allotment->command));
     settings_export(options, base, record);
     if (script_start_prepare(&paths->script, record, rundir_path(rundir), paths->again, &error) !=
             ONWARD_OK ||

@@ -70,6 +70,7 @@ static void record_of_host(struct supervisor *s, const struct supervisor_event *
         break;
     case SUPERVISOR_DAEMON_LOST:
         host->daemon_lost_s = s->now_s;
+        host->has_lost_daemon = true;
         break;
     case SUPERVISOR_HOST_PROGRAMS:
         host->ready = event->count;
@@ -109,6 +110,8 @@ static void record_of_run(struct supervisor *s, const struct supervisor_event *e
     switch (event->type) {
     case SUPERVISOR_PROGRESS:
         s->run.progress = event->progress;
+        if (s->run.setup_s == 0 && event->progress.has_lineup)
+            s->run.setup_s = s->now_s - s->run.begun_s;
         if (!s->stop.only_saves)
             raise_minimum(&s->policy, event->progress.least_workers);
         break;

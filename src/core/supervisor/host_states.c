@@ -264,6 +264,52 @@ static bool is_local_mishap(const struct supervisor *s, const struct supervised_
     return host->is_local && !s->policy.is_resident && host->share > 0 && supervisor_is_running(s);
 }
 
+/* Hosts that fail together fall silent within a few heartbeats of each other. */
+static bool is_quiet(const struct supervisor *s, const struct supervised_host *host)
+{
+    return !host->is_local && s->now_s - host->heard_s > s->policy.detect_s / 2;
+}
+
+/* If most hosts are silent, this may be the smaller side of a split network. Only a restart finds
+ * that out (majority.c). */
+bool supervisor_may_go_on_without(const struct supervisor *s, const struct supervised_host *host)
+{
+    uint32_t quiet = 0, heard = 0;
+    for (const struct supervised_host *each = s->hosts; each < s->hosts + s->host_count; each++) {
+        quiet += each->share > 0 && is_quiet(s, each);
+        heard += supervisor_host_answers(each) && !is_quiet(s, each);
+    }
+    return s->policy.outlives_hosts && !host->is_local && s->run.progress.has_lineup &&
+           s->run.outcome == OUTCOME_NONE && quiet <= heard;
+}
+
+bool supervisor_hears(const struct supervisor *s, const struct supervised_host *host)
+{
+    return host->state == HOST_WORKING && !is_quiet(s, host) && !host->has_failed &&
+           !host->has_lost_daemon;
+}
+
+static void go_on_without(struct supervisor *s, struct supervised_host *host)
+{
+    host->share = 0;
+    order(s, DO_GO_ON_WITHOUT, host, 0, false);
+}
+
+/* The sweep ends the host's ranks, and its answer shows whether the host lives. */
+static void lose_daemon(struct supervisor *s, struct supervised_host *host)
+{
+    if (host->state != HOST_WORKING || s->state == TASK_SETTLING)
+        return;
+    if (!supervisor_may_go_on_without(s, host)) {
+        supervisor_note_outcome(s, OUTCOME_GONE);
+        return;
+    }
+    go_on_without(s, host);
+    s->changeover.has_failed |= s->changeover.has_standby; /* The sweep ends its daemon too. */
+    fire(s, host, SWEEP);
+    order(s, DO_SWEEP, host, 0, false);
+}
+
 static void lose(struct supervisor *s, struct supervised_host *host)
 {
     bool was_working = host->state == HOST_WORKING, had_keeper = supervisor_host_answers(host);
@@ -291,15 +337,10 @@ static void lose(struct supervisor *s, struct supervised_host *host)
     host->programs = host->ready = host->relays = 0;
     if (!was_working || is_local_mishap(s, host) || s->state == TASK_SETTLING)
         return;
-    /* mpirun may take minutes to miss a silent host. A restart costs resident programs little, and
-     * first finds out whether this is the smaller side of a split network. */
-    bool may_go_on = s->policy.outlives_hosts && (host->has_failed || !s->policy.is_resident);
-    if (host->is_spare || (may_go_on && !host->is_local && s->run.progress.has_lineup)) {
-        host->share = 0;
-        order(s, DO_GO_ON_WITHOUT, host, 0, false);
-    } else {
+    if (host->is_spare || supervisor_may_go_on_without(s, host))
+        go_on_without(s, host);
+    else
         supervisor_note_outcome(s, OUTCOME_HOST_LOST);
-    }
 }
 
 static void take_answer(struct supervisor *s, struct supervised_host *host)
@@ -396,7 +437,9 @@ void host_states_review(struct supervisor *s)
             take_answer(s, host);
         if (host->has_failed || is_overdue(s, host))
             lose(s, host);
-        host->has_answer = host->has_failed = false;
+        if (host->has_lost_daemon)
+            lose_daemon(s, host);
+        host->has_answer = host->has_failed = host->has_lost_daemon = false;
     }
     if (s->state >= TASK_FLUSHING)
         return;

@@ -1,9 +1,9 @@
 /* plan.c - chooses the hosts of the next mpirun, and decides when it should replace the running
  * one.
  *
- * A running mpirun cannot release a host, and a spawn onto another host is unreliable. So hosts
- * come and go by a new mpirun. That costs resident programs one short pause, and they get it at
- * once. Other programs start again, so their missing members are replaced only after a delay
+ * The controller spawns on the hosts of the running mpirun, which can neither release a host nor
+ * take a new one. So hosts come and go by a new mpirun. That costs resident programs one short
+ * pause, and they get it at once. Other programs start again, so they get it only when it pays
  * (refill.h). */
 #include "core/supervisor/internal.h"
 
@@ -166,40 +166,64 @@ bool plan_lacks_hosts(const struct supervisor *s)
     return count_missing(s, count_slots(s, STANDING_LISTED, true)) > 0;
 }
 
-static bool has_host(const struct supervisor *s, enum host_standing standing, enum host_state state)
+static bool has_leaving_host(const struct supervisor *s)
 {
     for (uint32_t i = 0; i < s->host_count; i++)
-        if (s->hosts[i].standing == standing && s->hosts[i].state == state)
+        if (s->hosts[i].standing == STANDING_LEAVING && s->hosts[i].state == HOST_WORKING)
             return true;
     return false;
 }
 
-/* A restart for another reason may replace the missing members first, hence the delay. */
-static bool is_refill_due(struct supervisor *s, uint32_t missing, double wait_s)
+/* Totals the slots of the listed hosts that answer, and that the running mpirun lacks. */
+static uint32_t count_slots_outside(const struct supervisor *s)
 {
-    struct refill *refill = &s->refill;
-    if (!s->run.progress.cannot_spawn || missing == 0 || !(refill->is_asked || s->policy.refills)) {
-        refill->since_s = 0;
-        return false;
-    }
-    if (refill->since_s == 0)
-        refill->since_s = s->now_s;
-    uint32_t asked = supervisor_fitting_members(s);
-    wait_s = s->policy.refills_soon ? wait_s / SOONER : refill_wait_for_s(wait_s, missing, asked);
-    return refill->is_asked || s->policy.is_resident || s->now_s - refill->since_s > wait_s;
+    uint32_t slots = 0;
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (host->standing == STANDING_LISTED && supervisor_host_answers(host) &&
+            host->state != HOST_WORKING)
+            slots += host->slots;
+    return slots;
 }
 
-enum change plan_find_change(struct supervisor *s)
+/* Counts the missing members that only a new mpirun can bring. */
+static uint32_t count_beyond_spawns(const struct supervisor *s)
 {
     uint32_t missing = supervisor_missing_members(s);
-    double ran_s = s->now_s - s->run.begun_s, wait_s = refill_wait_s(&s->refill, ran_s);
-    s->refill.is_asked &= plan_lacks_hosts(s);
-    bool refills = is_refill_due(s, missing, wait_s);
-    bool takes_hosts =
-        s->refill.is_asked || (s->policy.takes_back && (s->policy.is_resident || ran_s > wait_s));
-    if (has_host(s, STANDING_LEAVING, HOST_WORKING))
+    uint32_t slots = count_slots(s, STANDING_LISTED, false), asked = smaller(slots, s->wanted);
+    uint32_t inside = slots - count_slots_outside(s);
+    bool spawns = !s->run.progress.cannot_spawn && (s->policy.refills || s->refill.is_asked);
+    return spawns ? smaller(missing, asked - smaller(asked, inside)) : missing;
+}
+
+/* A task that does no work meanwhile loses nothing by a restart. */
+static bool does_restart_pay(const struct supervisor *s, uint32_t missing)
+{
+    double left_s = s->run.progress.left_s, job_left_s = s->policy.job_end_s - s->now_s;
+    if (s->policy.job_end_s > 0 && job_left_s > 0 && (left_s <= 0 || job_left_s < left_s))
+        left_s = job_left_s;
+    return s->policy.refills_soon ||
+           refill_pays(s->run.setup_s, (double)missing / supervisor_fitting_members(s),
+                       s->now_s - s->refill.since_s, left_s);
+}
+
+/* A restart for another reason may replace the missing members first, hence the delay. */
+enum change plan_find_change(struct supervisor *s)
+{
+    struct refill *refill = &s->refill;
+    uint32_t missing = count_beyond_spawns(s);
+    double ran_s = s->now_s - s->run.begun_s, wait_s = refill_wait_s(refill, ran_s);
+    refill->is_asked &= plan_lacks_hosts(s);
+    refill->since_s = !plan_lacks_hosts(s) ? 0 : refill->since_s > 0 ? refill->since_s : s->now_s;
+    if (has_leaving_host(s))
         return CHANGE_HOSTS_LEAVE;
-    if (missing > 0 && takes_hosts && has_host(s, STANDING_LISTED, HOST_IDLE))
+    bool is_urgent = refill->is_asked || s->policy.is_resident;
+    if (missing == 0 || !(is_urgent || does_restart_pay(s, missing)))
+        return CHANGE_NONE;
+    if (count_slots_outside(s) > 0 && (refill->is_asked || s->policy.takes_back) &&
+        (is_urgent || ran_s > wait_s))
         return CHANGE_HOSTS_COME;
-    return refills ? CHANGE_REFILL : CHANGE_NONE;
+    bool refills = s->run.progress.cannot_spawn && (refill->is_asked || s->policy.refills);
+    wait_s /= s->policy.refills_soon ? SOONER : 1;
+    return refills && (is_urgent || s->now_s - refill->since_s > wait_s) ? CHANGE_REFILL
+                                                                         : CHANGE_NONE;
 }

@@ -2,7 +2,7 @@
 #include "core/supervisor/refill.h"
 
 static const double first_s = 10;
-enum { MAX_DOUBLINGS = 6, CALM_WAITS = 10, WORTH_IT = 4 };
+enum { MAX_DOUBLINGS = 6, CALM_WAITS = 10 };
 
 double refill_wait_s(struct refill *refill, double ran_s)
 {
@@ -12,10 +12,9 @@ double refill_wait_s(struct refill *refill, double ran_s)
     return wait_s;
 }
 
-double refill_wait_for_s(double wait_s, uint32_t missing, uint32_t asked)
+bool refill_pays(double setup_s, double missing_share, double waited_s, double left_s)
 {
-    bool is_small = (uint64_t)missing * WORTH_IT < asked;
-    return is_small ? wait_s * (double)asked / ((double)missing * WORTH_IT) : wait_s;
+    return waited_s * missing_share >= setup_s && (left_s <= 0 || left_s * missing_share > setup_s);
 }
 
 void refill_begin(struct refill *refill, bool fills)

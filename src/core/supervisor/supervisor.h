@@ -124,7 +124,7 @@ struct supervisor_policy {
     bool by_batch;          /* Each attempt to reach a host costs the batch system a job step. */
     bool grows;             /* A new job goes on with a task that has too few hosts. */
     bool has_lease;         /* Keepers outlast their launcher, and may replace it. */
-    bool outlives_hosts;    /* mpirun may go on without a lost host. */
+    bool outlives_hosts;    /* mpirun goes on without a lost host. */
 };
 
 /* What the status and the heartbeats say about the running incarnation. */
@@ -142,6 +142,7 @@ struct task_progress {
     uint32_t workers;       /* the members that hold the state */
     uint32_t least_workers; /* raises policy.min_workers for good */
     int64_t step;           /* the newest that is complete */
+    double left_s;          /* until the last step, at the present pace; 0 or less: unknown */
     double moved_s;         /* when a worker last showed a sign of life to the library */
     double leaves_until_s;  /* Until then the members may be writing their state to their hosts. */
 };
@@ -196,7 +197,7 @@ enum supervisor_event_type {
     SUPERVISOR_HOST_DELAYED,  /* host: its keeper waits for dying processes, and bounds that wait */
     SUPERVISOR_HOST_ANSWERED, /* host: the newest order is done. count: its programs */
     SUPERVISOR_HOST_FAILED,   /* host: its link is closed, or it is unfit. flag: unknown name */
-    SUPERVISOR_DAEMON_LOST,   /* host: mpirun has lost its daemon there, and a sweep is ordered */
+    SUPERVISOR_DAEMON_LOST,   /* host: mpirun cannot reach its processes there any more */
     SUPERVISOR_HOST_PROGRAMS, /* host, count: its ready programs, relays: the standby's relays */
     SUPERVISOR_PROGRESS,      /* progress */
     SUPERVISOR_OUTCOME,       /* outcome; linger_s: how long news of a signal may still take */
@@ -237,7 +238,7 @@ enum supervisor_action_type {
     DO_PROGRAMS,      /* host, count: run so many resident programs */
     DO_PART,          /* host: clean up there, and end the keeper; reach it first if need be */
     DO_RELEASE,       /* host: close its link. flag: the keeper confirmed that it cleaned up */
-    DO_GO_ON_WITHOUT, /* host: report that the running mpirun goes on without it */
+    DO_GO_ON_WITHOUT, /* host: tell the members that its processes are dead */
     DO_ANNOUNCE,      /* Report the hosts of the first start. flag: the task goes on or waits */
     DO_TELL_WAITING,  /* count: so many members fit */
     DO_TELL_SAVING,   /* Report that the next start only saves, and word stop.ending for later. */
@@ -289,6 +290,7 @@ struct supervised_host {
     bool may_be_orphan;          /* The keeper fell silent, or served the launcher before. */
     bool is_awaited;             /* A launcher that takes over waits for this host's answer. */
     bool has_answer, has_failed; /* news for the next tick */
+    bool has_lost_daemon;        /* more such news */
     double since_s, heard_s;     /* when the state began, and when the keeper last spoke */
     double daemon_lost_s;        /* the time of SUPERVISOR_DAEMON_LOST */
     double reached_s;            /* when the keeper first answered */
@@ -329,6 +331,7 @@ struct hang_watch {
 /* The running or last incarnation. */
 struct incarnation {
     double begun_s;
+    double setup_s; /* how long the first lineup took to come; 0: it has not come */
     struct task_progress progress;
     enum outcome outcome;
     double linger_s, settled_s;
@@ -430,6 +433,10 @@ bool supervisor_sees_bug(const struct supervisor *s, const struct program_failur
                          int64_t step);
 /* Whether the host's keeper answers. */
 bool supervisor_host_answers(const struct supervised_host *host);
+/* Whether the running mpirun would go on if it lost that host now. */
+bool supervisor_may_go_on_without(const struct supervisor *s, const struct supervised_host *host);
+/* Whether the running mpirun has that host, and its keeper shows no sign of a failure. */
+bool supervisor_hears(const struct supervisor *s, const struct supervised_host *host);
 /* The workers and spares of the next start: s->wanted, and those of hosts that are held back. */
 uint32_t supervisor_wanted_members(const struct supervisor *s);
 /* How many of the wanted members the listed hosts that answer have room for. */

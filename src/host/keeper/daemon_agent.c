@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -18,7 +19,9 @@ int daemon_agent_run(int count, char **words)
     static char request[DAEMON_AGENT_REQUEST_BYTES];
     struct words text = words_start(request, sizeof request);
     const char *name = getenv(DAEMON_AGENT_VARIABLE);
-    unsigned char status = DAEMON_AGENT_UNREACHED;
+    unsigned char answer[2];
+    ssize_t got = 0;
+    pid_t mpirun = getppid();
     for (int i = 0; i < count; i++)
         words_add(&text, "%s ", words[i]);
     if (count < 2 || !name || text.used + 1 >= sizeof request) {
@@ -32,7 +35,10 @@ int daemon_agent_run(int count, char **words)
     int fd = wire_connect(name);
     if (fd < 0 || send(fd, request, text.used, MSG_NOSIGNAL) < 0)
         say("onward-keeper: the launcher cannot be asked for a daemon on %s: %m", words[0]);
-    else if (recv(fd, &status, 1, 0) != 1)
-        status = DAEMON_AGENT_UNREACHED;
-    return status;
+    else
+        got = recv(fd, answer, sizeof answer, 0);
+    if (got == 2 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
+        while (getppid() == mpirun)
+            pause();
+    return got == 1 ? answer[0] : DAEMON_AGENT_UNREACHED;
 }

@@ -2,7 +2,10 @@
  *
  * The agent hands the host's name and the command to the launcher, through a local socket. The
  * launcher lets the host's keeper run the command, and answers with one byte: the exit status. So a
- * restart of mpirun asks nothing of ssh or the batch system. */
+ * restart of mpirun asks nothing of ssh or the batch system.
+ *
+ * mpirun takes the end of an agent for the loss of its daemon. If mpirun is to outlive its hosts,
+ * the launcher answers early with two bytes. The agent then stays for as long as mpirun does. */
 #ifndef HOST_DAEMON_AGENT_H
 #define HOST_DAEMON_AGENT_H
 

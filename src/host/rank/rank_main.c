@@ -29,6 +29,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/keeper_call.h"
 #include "base/match.h"
 #include "base/portable.h"
 #include "base/process.h"
@@ -191,6 +192,14 @@ static bool take_signals(const struct program *program, int signals, struct chil
     return child_await(inner, 0);
 }
 
+/* MPI_Comm_spawn waits for ever for a program that has ended before its MPI_Init. */
+static void tell_spawner(void)
+{
+    const char *key = getenv(SPAWNED_END_VARIABLE);
+    if (key)
+        keeper_call_announce(NULL, key, "ended");
+}
+
 /* Exits when the program ends. Also exits when mpirun's daemon is gone, which kills the program. */
 static void watch(struct program *program, struct child *inner, pid_t daemon)
 {
@@ -207,6 +216,7 @@ static void watch(struct program *program, struct child *inner, pid_t daemon)
         program->report.notice->pid = inner->pid;
     if (!program->report.notice->ended) /* the inner process was killed, and the program with it */
         rank_report_ended(&program->report, inner->status);
+    tell_spawner();
     child_exit_as(inner->status);
 }
 
@@ -237,8 +247,7 @@ int main(int argc, char **argv)
     struct error error;
     struct program program;
     pid_t daemon = getppid();
-    if (spawned_take_environment(""))
-        spawned_tell_process();
+    spawned_take_environment("");
     if (!read_arguments(argc, argv, &program)) {
         say("onward-rank: expected a program");
         return EXIT_USAGE;

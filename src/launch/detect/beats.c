@@ -176,17 +176,6 @@ bool beats_is_lost(const struct beats *beats, const char *host, int32_t pid)
     return entry && entry->lost;
 }
 
-bool beats_are_lost(const struct beats *beats, const char *host)
-{
-    bool has_lost = false;
-    for (const struct entry *entry = NULL; (entry = next_of_host(beats, host, entry));) {
-        if (!entry->gone)
-            return false;
-        has_lost |= entry->lost;
-    }
-    return has_lost;
-}
-
 bool beats_is_accounted(const struct beats *beats, const char *host, int32_t pid)
 {
     const struct entry *entry = find_process(beats, host, pid);

@@ -118,8 +118,6 @@ struct beats_telling beats_telling(const struct beats *beats);
 
 /* Returns true if the other members know that this process is lost. */
 bool beats_is_lost(const struct beats *beats, const char *host, int32_t pid);
-/* Returns true if all members of the host are gone, and at least one was lost. */
-bool beats_are_lost(const struct beats *beats, const char *host);
 
 /* Returns true if the process has been in an epoch, was killed by the detector, or was found
  * missing. */

@@ -41,7 +41,7 @@ int detector_open(struct detector *detector, const struct detector_settings *set
         .detect_s = settings->detect_s, .hang_s = settings->hang_s, .host = host});
     detector->links = link_watch_create(
         &(struct link_watch_settings){settings->keepers, detector->beats, settings->detect_s,
-                                      settings->accuse, settings->context});
+                                      settings->accuse, settings->leave_out, settings->context});
     if (!detector->beats || !detector->links)
         return error_set(error, ONWARD_ERR_MEMORY, "failure detector: out of memory");
     snprintf(number, sizeof number, "%.6g", settings->detect_s);
@@ -195,10 +195,11 @@ static bool is_beyond_help(const struct detector *detector, const struct beats_f
     return stays || is_unnoticed;
 }
 
-/* The others notice the loss of a host only when they come back from their step. */
+/* The supervisor finds a lost host by its keeper, and tells the members. They notice that only when
+ * they come back from their step. */
 static bool leaves_to_mpi(const struct detector *detector, const struct beats_finding *finding)
 {
-    return finding->kind == BEATS_SILENT_HOST && detector->settings.awaits_mpi &&
+    return finding->kind == BEATS_SILENT_HOST && detector->settings.outlives_hosts &&
            (!finding->again || beats_workers_work(detector->beats, clock_now_s()));
 }
 
@@ -414,7 +415,12 @@ bool detector_look(struct detector *detector, const struct run_status *status, c
         struct beats_finding finding = beats_find(detector->beats, now_s);
         if (finding.kind == BEATS_NOTHING)
             return false;
-        if (leaves_to_mpi(detector, &finding))
+        if (finding.kind == BEATS_SILENT_HOST &&
+            detector->settings.is_alive(detector->settings.context, finding.host))
+            finding.kind = BEATS_SILENT;
+        if (finding.kind == BEATS_SILENT_HOST && !is_member(detector, &finding))
+            beats_forget(detector->beats, finding.index); /* a newcomer, which nobody waits for */
+        else if (leaves_to_mpi(detector, &finding))
             beats_host_missing(detector->beats, finding.host, now_s);
         else if (!deal_with(detector, &finding, status, cause, cause_bytes))
             return true;
@@ -456,11 +462,6 @@ const struct process_exit *detector_await_end(struct detector *detector, const c
     if (exits_awaits(&detector->exits, host, pid))
         detector->untold_s = now_s;
     return exits_find(&detector->exits, host, pid);
-}
-
-bool detector_lost_host(const struct detector *detector, const char *host)
-{
-    return beats_are_lost(detector->beats, host) && exits_awaits_host(&detector->exits, host);
 }
 
 void detector_event(struct detector *detector, const json_t *event)

@@ -1,8 +1,8 @@
 /* detector.h - the failure detector. It receives heartbeats (listen.h) and kills silent or hanging
  * members (beats.h). MPI then reports the loss, and the other members continue.
  *
- * Four findings need a restart of mpirun: a process that cannot be killed, a silent host, a
- * dead link, and a hang of all workers. */
+ * A process that cannot be killed, and a hang of all workers, need a restart of mpirun. So do a
+ * silent host and a dead link, unless mpirun outlives its hosts. */
 #ifndef LAUNCH_DETECTOR_H
 #define LAUNCH_DETECTOR_H
 
@@ -17,12 +17,15 @@
 struct detector_settings {
     double detect_s, hang_s; /* as in struct beats_settings */
     struct rundir *rundir;
-    bool hears_nobody; /* the program does not use libonward */
-    const char *peer;  /* as for listen_open */
-    bool awaits_mpi;   /* MPI may survive a silent host, and gets another detect_s to do so. */
+    bool hears_nobody;   /* the program does not use libonward */
+    const char *peer;    /* as for listen_open */
+    bool outlives_hosts; /* The members get another detect_s to go on without a silent host. */
     struct keepers *keepers;
     /* as in struct link_watch_settings */
     bool (*accuse)(void *context, const char *host, bool removes, const char *text);
+    bool (*leave_out)(void *context, uint32_t host);
+    /* Returns whether a host with silent members has a keeper that can kill them. */
+    bool (*is_alive)(void *context, const char *host);
     void (*note_hang)(void *context, int32_t pid); /* A worker was killed for hanging alone. */
     void *context;
 };
@@ -75,9 +78,6 @@ void detector_listen(struct detector *detector);
  * the notice arrives. */
 const struct process_exit *detector_await_end(struct detector *detector, const char *host,
                                               int64_t pid, struct child *mpirun);
-/* Returns true if the host's members are lost and an exit notice is missing, which suggests that
- * the host died. */
-bool detector_lost_host(const struct detector *detector, const char *host);
 
 /* Call this for each logged event, so that the detector learns of epochs and losses. */
 void detector_event(struct detector *detector, const json_t *event);

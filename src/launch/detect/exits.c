@@ -95,15 +95,13 @@ const struct process_exit *exits_find(const struct exits *exits, const char *hos
 bool exits_awaits(const struct exits *exits, const char *host, int64_t pid)
 {
     const struct process_exit *process = find(exits, host, pid);
-    return process && process->ended_s == 0;
+    return process && process->ended_s == 0 && !process->is_of_lost_host;
 }
 
-bool exits_awaits_host(const struct exits *exits, const char *host)
+void exits_lose_host(struct exits *exits, const char *host)
 {
-    for (const struct process_exit *each = NULL; (each = next_of_host(exits, host, each));)
-        if (each->ended_s == 0)
-            return true;
-    return false;
+    for (struct process_exit *each = NULL; (each = next_of_host(exits, host, each));)
+        each->is_of_lost_host = each->is_told = true;
 }
 
 /* When the connection to a dead peer is reset, Open MPI aborts with MPI_ERR_UNKNOWN. mpirun may
@@ -188,7 +186,7 @@ bool exits_name_running(const struct exits *exits, char *text, size_t text_bytes
     uint32_t others = 0;
     char more[32] = "";
     for (uint32_t i = 0; i < exits->count; i++) {
-        if (exits->list[i].ended_s > 0)
+        if (exits->list[i].ended_s > 0 || exits->list[i].is_of_lost_host)
             continue;
         others += first != NULL;
         first = first ? first : &exits->list[i].notice;

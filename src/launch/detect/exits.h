@@ -18,7 +18,8 @@ struct process_exit {
     bool is_settled;       /* The other members continue without this process. */
     bool has_stuck_others; /* A survivor has asked for a restart. */
     bool is_told;          /* The exit was already checked for a failed join. */
-    uint32_t next;         /* index + 1 of the next process in its chain; 0: the end */
+    bool is_of_lost_host;
+    uint32_t next; /* index + 1 of the next process in its chain; 0: the end */
 };
 
 struct exits {
@@ -42,8 +43,8 @@ const struct process_exit *exits_find(const struct exits *exits, const char *hos
 
 /* Returns true if the start of this process was reported, but not yet its exit. */
 bool exits_awaits(const struct exits *exits, const char *host, int64_t pid);
-/* Returns true if exits_awaits holds for any process of the host. */
-bool exits_awaits_host(const struct exits *exits, const char *host);
+/* From now on, no report is awaited of the processes of that host. */
+void exits_lose_host(struct exits *exits, const char *host);
 
 /* Returns the process that ended first, or NULL if none has ended. */
 const struct process_exit *exits_first(const struct exits *exits);

@@ -219,7 +219,8 @@ static bool choose_hosts(struct link_watch *watch, uint32_t *chosen_workers)
     return 2 * chosen <= used;
 }
 
-/* Returns true, and fills cause, if a host goes. A host that stays is named only now and then. */
+/* Returns true, and fills cause, if a host goes by a restart. A host that stays is named only now
+ * and then. */
 static bool act(struct link_watch *watch, bool are_dead, char *cause, size_t cause_bytes)
 {
     const struct link_watch_settings *settings = &watch->settings;
@@ -240,6 +241,9 @@ static bool act(struct link_watch *watch, bool are_dead, char *cause, size_t cau
         describe(watch, i, &words);
         const char *host = has_culprits ? places_of(watch)->list[i].host.name : NULL;
         if (!settings->accuse(settings->context, host, removes, text) || !removes)
+            continue;
+        /* Workers that have probed their links wait for a restart. */
+        if (are_dead && !watch->probes && settings->leave_out(settings->context, i))
             continue;
         *quiet_s = 0;
         has_removed = true;

@@ -16,6 +16,9 @@ struct link_watch_settings {
     /* Gives evidence against a host, or only warns if host is NULL. With `removes` the host is to
      * go, and the result tells whether it does. */
     bool (*accuse)(void *context, const char *host, bool removes, const char *text);
+    /* Takes a host with dead links out of the running mpirun. Returns false if that needs a
+     * restart. */
+    bool (*leave_out)(void *context, uint32_t host);
     void *context;
 };
 

@@ -10,11 +10,12 @@
  * libonward yields only if cores are too few.
  *
  * MPI_Finalize after a loss may hang unless it is asynchronous. Without state_base_recoverable
- * PRRTE kills all processes that were spawned together when one of them dies.
+ * PRRTE kills all processes that were spawned together when one of them dies, and without
+ * state_base_notify_errors it tells them nothing.
  *
- * mpirun reaches each host directly through the agent, because a tree of daemons would hang on one
- * dead host. TCP keepalive reveals a silent host. The daemons get the variables by which
- * leftovers.h finds them. All other variables come from their keepers.
+ * mpirun starts each daemon itself and talks to it directly, because a tree of daemons would hang
+ * on one dead host. By TCP keepalive a daemon that is cut off ends its ranks. The daemons get the
+ * variables by which leftovers.h finds them. All other variables come from their keepers.
  *
  * mpirun refuses a parameter that is given twice, so a parameter of the user replaces onward's. */
 #include "launch/hosts/command.h"
@@ -29,9 +30,11 @@
 #include "base/process/captured_command.h"
 #include "base/shield.h"
 #include "base/words.h"
+#include "host/keeper/daemon_agent.h"
 #include "host/rank/rank_report.h"
+#include "preload/guard/lost_daemons.h"
 
-enum { FIXED_ARGUMENTS = 120, TEXT_BYTES = 2048 };
+enum { FIXED_ARGUMENTS = 128, TEXT_BYTES = 2048 };
 enum { ESCAPE_BYTES = 4 }; /* the most that escape_path() writes for one character */
 
 static const double info_limit_s = 5;
@@ -172,6 +175,9 @@ static void add_guard(struct list *list, const char *guard)
     add(list, "env");
     list->preload = list->text;
     add_text(list, "LD_PRELOAD=%s%s%s", guard, *users_preload() ? ":" : "", users_preload());
+    const char *launcher = getenv(DAEMON_AGENT_VARIABLE);
+    if (launcher && list->settings->over && command_outlives_hosts(list->settings))
+        add_text(list, LOST_DAEMONS_VARIABLE "=%.108s", launcher);
 }
 
 static void add_quick_start(struct list *list, const struct command_settings *settings)
@@ -285,14 +291,16 @@ static void add_ports(struct list *list, const struct command_hosts *over)
 }
 
 /* An agent lasts as long as its daemon, so mpirun would never start the daemons beyond its limit.
- */
-static void add_agent_limit(struct list *list, uint32_t host_count)
+ * Beyond the radix, daemons would pass on messages for others. */
+static void add_host_limits(struct list *list, uint32_t host_count)
 {
-    enum { DEFAULT_AGENTS = 128 };
+    enum { DEFAULT_AGENTS = 128, DEFAULT_RADIX = 64 };
     char text[16];
     snprintf(text, sizeof text, "%u", host_count);
     if (host_count > DEFAULT_AGENTS)
         add_parameter(list, list->dialect->agent_limit, text);
+    if (host_count > DEFAULT_RADIX && command_outlives_hosts(list->settings))
+        add_parameter(list, "rml_base_radix", text);
 }
 
 static void add_place(struct list *list, const struct command_settings *settings)
@@ -311,10 +319,8 @@ static void add_place(struct list *list, const struct command_settings *settings
     add_parameter(list, "plm", list->dialect->ssh);
     add_parameter(list, list->dialect->agent, over->agent);
     add_parameter(list, list->dialect->no_tree, "1");
-    add_agent_limit(list, over->hosts->count);
-    /* Relays must not go on without silent hosts before the supervisor has counted them. */
-    if (!settings->has_relays || !command_may_outlive_hosts(settings))
-        add_keepalive(list, over);
+    add_host_limits(list, over->hosts->count);
+    add_keepalive(list, over);
     add_daemon(list, settings);
 }
 
@@ -337,10 +343,9 @@ bool command_recovers_in_place(const struct command_settings *settings)
            (!settings->dialect || settings->dialect->has_fault_tolerance);
 }
 
-bool command_may_outlive_hosts(const struct command_settings *settings)
+bool command_outlives_hosts(const struct command_settings *settings)
 {
-    return command_recovers_in_place(settings) && settings->dialect &&
-           settings->dialect->may_outlive_hosts;
+    return command_recovers_in_place(settings) && settings->guard;
 }
 
 /* Open MPI names its shared memory after a 16-bit hash of the job. Two jobs of a user on one host
@@ -367,6 +372,7 @@ static void add_open_mpi(struct list *list, const struct command_settings *setti
         add_default(list, "--mca", "coll", COMMAND_SAFE_COLLECTIVES);
         add_default(list, "--mca", "async_mpi_finalize", "1");
         add_parameter(list, "state_base_recoverable", "1");
+        add_parameter(list, "state_base_notify_errors", "1");
     }
     if (settings->session)
         add_parameter(list, list->dialect->session, settings->session);

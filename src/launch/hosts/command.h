@@ -68,8 +68,8 @@ int command_build(const struct command_settings *settings, char ***command, stru
 void command_keepalive_prefix(const char *mpirun, char *prefix, size_t prefix_bytes);
 
 /* The first tells whether the other processes survive the loss of a process. The second tells
- * whether they may survive the loss of a host. */
+ * whether they survive the loss of a host. */
 bool command_recovers_in_place(const struct command_settings *settings);
-bool command_may_outlive_hosts(const struct command_settings *settings);
+bool command_outlives_hosts(const struct command_settings *settings);
 
 #endif

@@ -37,14 +37,12 @@ static const struct dialect orte = {
 
 static const struct dialect hydra = {.name = "MPICH", .is_hydra = true};
 
-/* PRRTE 5, which Open MPI 6 brings along, takes the options of its predecessors. */
-static const struct dialect *newer_prrte(bool is_open_mpi_6)
+static const struct dialect *open_mpi_6(void)
 {
     static struct dialect newer;
     newer = dialect_prrte;
-    newer.name = is_open_mpi_6 ? "Open MPI 6" : "Open MPI 5 with PRRTE 5";
-    newer.may_outlive_hosts = true;
-    newer.may_fail_to_spawn = is_open_mpi_6;
+    newer.name = "Open MPI 6";
+    newer.may_fail_to_spawn = true;
     return &newer;
 }
 
@@ -77,17 +75,13 @@ static const char *ask_version(const char *path)
     return result.output;
 }
 
-/* The mpirun of Open MPI 5 executes the prterun that OMPI_PRTERUN names, but tells its own version.
- */
 const struct dialect *dialect_ask(const char *path)
 {
-    const char *output = ask_version(path), *prterun = getenv("OMPI_PRTERUN");
+    const char *output = ask_version(path);
     long major = major_version(output, "(Open MPI) ");
     if (major == 4 || major_version(output, "(OpenRTE) ") == 4)
         return &orte;
     if (strstr(output, "HYDRA") || strstr(output, "Intel(R) MPI Library")) /* which uses Hydra */
         return &hydra;
-    if (major >= 6 || (prterun && major_version(ask_version(prterun), "(PRRTE) ") >= 5))
-        return newer_prrte(major >= 6);
-    return &dialect_prrte;
+    return major >= 6 ? open_mpi_6() : &dialect_prrte;
 }

@@ -7,7 +7,6 @@
 struct dialect {
     const char *name;         /* the name shown to the user */
     bool has_fault_tolerance; /* mpirun accepts --with-ft. */
-    bool may_outlive_hosts;   /* mpirun may survive a silent host, so waiting can pay. */
     bool may_fail_to_spawn;   /* Spawns may fail under fault tolerance; a probe decides. */
     bool is_of_wheel;         /* It knows only TCP, and its daemon lies beside it. */
     bool is_hydra;            /* MPICH and its derivatives have none of the parameters below. */

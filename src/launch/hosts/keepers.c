@@ -70,6 +70,17 @@ static bool is_of_this_user(int fd)
     return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) == 0 && peer.uid == geteuid();
 }
 
+/* Passes a report of preload/guard/lost_daemons.h on. */
+static void take_lost_daemon(struct keepers *keepers, const char *report)
+{
+    char *address;
+    int64_t start = strtoll(report, &address, 10);
+    const struct place *place = places_find_address(keepers->places, address + (*address == ' '));
+    if (place && keepers->listener.lost_daemon)
+        keepers->listener.lost_daemon(keepers->listener.context,
+                                      (uint32_t)(place - keepers->places->list), start);
+}
+
 /* Returns false if the caller is to be hung up on. */
 static bool forward(struct keepers *keepers, struct daemon_caller *caller)
 {
@@ -78,6 +89,10 @@ static bool forward(struct keepers *keepers, struct daemon_caller *caller)
     if (got <= 0)
         return got < 0 && errno == EAGAIN;
     request[got] = '\0';
+    if (!*request) {
+        take_lost_daemon(keepers, request + 1);
+        return false;
+    }
     size_t name_bytes = strlen(request) + 1;
     const struct place *place = places_find(keepers->places, request);
     uint32_t host = place ? (uint32_t)(place - keepers->places->list) : 0;
@@ -130,6 +145,16 @@ static void daemon_calls_forget(struct keepers *keepers, uint32_t host, bool kee
     for (uint32_t i = keepers->caller_count; i-- > 0;)
         if (keepers->callers[i].host == host && keepers->callers[i].number != newest)
             hang_up(keepers, i);
+}
+
+void keepers_detach_agents(struct keepers *keepers)
+{
+    for (uint32_t i = keepers->caller_count; i-- > 0;) {
+        if (keepers->callers[i].host == NO_HOST)
+            continue;
+        send(keepers->callers[i].fd, "\0", 2, MSG_DONTWAIT | MSG_NOSIGNAL);
+        hang_up(keepers, i);
+    }
 }
 
 /* ---- the keepers ---- */

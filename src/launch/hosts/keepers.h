@@ -10,8 +10,7 @@
 #include "launch/hosts/link.h"
 #include "launch/hosts/places.h"
 
-/* The calls by which keepers_wait reports. `heard`, `message` and `blames_directory` may be NULL.
- */
+/* The calls by which keepers_wait reports. All but `answered` and `failed` may be NULL. */
 struct keepers_listener {
     void *context;
     void (*heard)(void *context, uint32_t host);
@@ -23,6 +22,8 @@ struct keepers_listener {
     void (*message)(void *context, uint32_t host, const json_t *message);
     /* Returns false if the launcher cannot use the run directory either. */
     bool (*blames_directory)(void *context);
+    /* The connection between that start of mpirun and its daemon on the host has broken. */
+    void (*lost_daemon)(void *context, uint32_t host, int64_t start);
 };
 
 /* An agent of mpirun that waits for the exit status of a daemon (host/keeper/daemon_agent.h). */
@@ -59,6 +60,8 @@ void keepers_leave(struct keepers *keepers);
 
 /* Lets mpirun start its daemons through the keepers, with the agent in keepers->daemon_agent. */
 int keepers_serve_daemons(struct keepers *keepers, struct error *error);
+/* Lets the agents that wait for their daemons outlast these. */
+void keepers_detach_agents(struct keepers *keepers);
 
 struct keepers_sweep {
     int64_t before;

@@ -96,6 +96,22 @@ void places_take_addresses(struct place *place, const char *text)
     }
 }
 
+struct place *places_find_address(const struct places *places, const char *text)
+{
+    struct in_addr address;
+    struct place *found = NULL;
+    uint32_t count = 0;
+    if (inet_pton(AF_INET, text, &address) != 1)
+        return NULL;
+    for (struct place *place = places->list; place < places->list + places->count; place++)
+        for (uint32_t i = 0; i < place->address_count; i++)
+            if (place->addresses[i].address == ntohl(address.s_addr) && place != found) {
+                found = place;
+                count++;
+            }
+    return count == 1 ? found : NULL;
+}
+
 void places_refuse(struct place *place, const char *subject, const char *format, ...)
 {
     char text[160];

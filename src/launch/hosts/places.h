@@ -80,6 +80,8 @@ int places_add(struct places *places, const struct host *host, struct error *err
 /* Finds a place by its listed name or its own name, or returns NULL. An exact match wins over a
  * match up to the first dot. */
 struct place *places_find(const struct places *places, const char *host);
+/* Returns the only place with that IPv4 address, or NULL. */
+struct place *places_find_address(const struct places *places, const char *text);
 /* Returns whether `name` matches the place's listed name or its own name. */
 bool places_is(const struct place *place, const char *name);
 /* Iterates over the places for which places_is() holds. places_next() returns NULL at the end. */

@@ -229,6 +229,7 @@ static void start(struct supervision *s, bool by_standby)
     cause_begin(&s->cause);
     s->monitor.losses.poison[0] = '\0';
     monitor_begin(&s->monitor);
+    lost_hosts_begin(&s->lost_hosts);
     requests_begin(&s->requests);
     mpirun_close(&s->mpirun);
     int code = by_standby ? ONWARD_OK : launch(s, &s->mpirun, s->task.incarnation, &error);
@@ -324,12 +325,20 @@ static void release(struct supervision *s, struct place *place, bool is_confirme
         give_back(s, place->host.name);
 }
 
+/* A host that is left out for its dead links has had the line of its quarantine. */
 static void go_on_without(struct supervision *s, const struct place *place)
 {
+    if (s->task.supervisor.policy.outlives_hosts)
+        lost_hosts_declare(&s->lost_hosts, place);
+    s->cause.lost_host[0] = '\0'; /* The host explains no later end of this mpirun. */
+    if (place->is_unhealthy)
+        return;
     const struct user_message *message = MESSAGE(HOST_LEFT_OUT, "%.80s", place->host.name);
     s->task.result->hosts_lost++;
     task_warn_message(&s->task, message);
     task_notify(&s->task, "host-lost", message->text, place->host.name, s->task.watch.status.step);
+    if (s->task.supervisor.policy.outlives_hosts)
+        health_note_lost_host(&s->health, place->host.name, NULL);
 }
 
 /* If the task ends here, its last message names the hosts that failed. */

@@ -13,6 +13,8 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/last_step.h \
 	src/launch/supervise/leadership.c \
 	src/launch/supervise/leadership.h \
+	src/launch/supervise/lost_hosts.c \
+	src/launch/supervise/lost_hosts.h \
 	src/launch/supervise/monitor.c \
 	src/launch/supervise/monitor.h \
 	src/launch/supervise/observe.c \

@@ -300,6 +300,11 @@ void health_note_hang(struct health *health, int32_t pid)
     remember(health, key, json_true());
 }
 
+void health_note_lost_host(struct health *health, const char *host, const json_t *event)
+{
+    accuse(health, host, EVIDENCE_REMARK, event, "it stopped answering");
+}
+
 void health_note_lost_daemon(struct health *health, uint32_t host)
 {
     health->lost_daemon = (struct lost_daemon){host, clock_now_s()};
@@ -433,8 +438,7 @@ void health_see_event(struct health *health, const json_t *event)
     const char *what = event_text(event, "event"), *host = event_text(event, "host");
     const json_t *lost_hosts = json_object_get(event, "hosts_lost");
     for (size_t i = 0; json_is_string(json_array_get(lost_hosts, i)); i++)
-        accuse(health, json_string_value(json_array_get(lost_hosts, i)), EVIDENCE_REMARK, event,
-               "it stopped answering");
+        health_note_lost_host(health, json_string_value(json_array_get(lost_hosts, i)), event);
     if (!strcmp(what, "lost")) {
         take_loss(health, event);
     } else if (!strcmp(what, "joined")) {

@@ -42,6 +42,8 @@ void health_acquit(struct health *health);
 void health_release(struct health *health, const bool *is_marked);
 /* The loss of this process will count as a hang. */
 void health_note_hang(struct health *health, int32_t pid);
+/* Counts a little against a host that has stopped answering. `event` has the step, or is NULL. */
+void health_note_lost_host(struct health *health, const char *host, const json_t *event);
 /* A host that twice loses mpirun's daemon, and yet answers the sweep, is quarantined. A lossy link
  * would otherwise use up the restarts before a survey has measured it. */
 void health_note_lost_daemon(struct health *health, uint32_t host);

@@ -115,7 +115,8 @@ static void log_event(struct task *task, json_t *event)
         rundir_log(task->settings->rundir, event, NULL);
 }
 
-/* doc/developers/channel.md lists the calls. A call of an earlier incarnation has no effect. */
+/* doc/developers/channel.md lists the calls. A call of an earlier incarnation has no effect,
+ * and neither has one from a host that mpirun goes on without. */
 static void take_call(struct supervision *s, uint32_t host, const json_t *message)
 {
     struct task *task = &s->task;
@@ -124,6 +125,8 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
     bool is_current = event_number(message, "incarnation") == task->incarnation;
     bool is_of_step =
         s->job_step.settings && event_number(message, "job_step") == s->job_step.record.number;
+    const struct supervised_host *from = &task->supervisor.hosts[host];
+    is_current &= s->lost_hosts.count == 0 || from->share > 0;
     bool is_running = is_current && supervisor_is_running(&task->supervisor);
     json_t *value = NULL;
     if (board_take(&task->board, call, message))
@@ -140,8 +143,14 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
         link_watch_take_probes(s->monitor.detector.links, call, message);
         return;
     }
+    if (!strcmp(kind, "slots") && is_running) { /* The answer needs the events before the call. */
+        s->lost_hosts.slots_call = call;
+        return;
+    }
     if (!strcmp(kind, "event") && is_current)
         log_event(task, json_object_get(message, "event"));
+    else if (!strcmp(kind, "member"))
+        lost_hosts_take_member(&s->lost_hosts, host, message);
     else if (!strcmp(kind, "request") && is_running)
         value = request_queue_fetch(&task->requests);
     else if (!strcmp(kind, "script") && (is_current || is_of_step))
@@ -202,10 +211,25 @@ static bool blames_directory(void *context)
     return rundir_try_write(s->task.settings->rundir, NULL) == ONWARD_OK;
 }
 
+static void note_lost_daemon(void *context, uint32_t host, int64_t start)
+{
+    struct supervision *s = context;
+    const struct supervisor *supervisor = &s->task.supervisor;
+    if (start == s->standby.start)
+        task_tell_type(&s->task, SUPERVISOR_STANDBY_FAILED);
+    if (start != s->mpirun.start || supervisor->hosts[host].state != HOST_WORKING)
+        return;
+    if (supervisor_may_go_on_without(supervisor, &supervisor->hosts[host]))
+        health_note_lost_daemon(&s->health, host);
+    else
+        mpirun_note_lost_host(&s->mpirun, s->task.places->list[host].host.name);
+    tell_of_host(s, SUPERVISOR_DAEMON_LOST, host);
+}
+
 struct keepers_listener observe_keepers(struct supervision *s)
 {
     return (struct keepers_listener){
-        s, note_heard, note_answer, note_failure, take_message, blames_directory};
+        s, note_heard, note_answer, note_failure, take_message, blames_directory, note_lost_daemon};
 }
 
 /* ---- the run directory ---- */
@@ -390,6 +414,7 @@ static void tell_progress(struct supervision *s)
         .keeps_shards = status->keeps_shards,
         .least_workers = s->job_step.settings ? 0 : status->least_workers, /* see layout.h */
         .step = monitor_newest_step(&s->monitor),
+        .left_s = status->pace.eta_s,
         .moved_s = beats_moved_s(s->monitor.detector.beats, clock_now_s()),
         .leaves_until_s = s->monitor.timing.leaves_until_s};
     progress.has_status &= status->epoch > 0 || status->exit_code >= 0;
@@ -414,20 +439,6 @@ static void tell_gone(struct supervision *s)
                                                   .linger_s = awaits_news ? signal_news_s : 0});
 }
 
-/* The mpirun of Open MPI 6 may go on without a daemon, whose host is then of no use to it. */
-static void look_for_lost_daemons(struct supervision *s)
-{
-    for (struct place *place = s->task.places->list;
-         place < s->task.places->list + s->task.places->count; place++) {
-        const char *name = *place->own_name ? place->own_name : place->host.name;
-        if (task_host(&s->task, place)->state != HOST_WORKING || place->is_local ||
-            !detector_lost_host(&s->monitor.detector, name))
-            continue;
-        places_refuse(place, NULL, "was lost");
-        tell_of_host(s, SUPERVISOR_HOST_FAILED, task_host_index(&s->task, place));
-    }
-}
-
 /* Looks for every way in which the incarnation can fail. `is_gone` must be older than the last look
  * at the files, so that the files hold all that mpirun's processes wrote. */
 static void look_for_failure(struct supervision *s, bool is_gone, bool lingers)
@@ -441,8 +452,7 @@ static void look_for_failure(struct supervision *s, bool is_gone, bool lingers)
     health_look(&s->health);
     board_release_lost(&s->task.board);
     rollback_look(&s->rollback, &s->task);
-    if (s->task.supervisor.policy.outlives_hosts && mpirun_lost_host(&s->mpirun))
-        look_for_lost_daemons(s);
+    lost_hosts_look(&s->lost_hosts);
     if (*s->monitor.losses.poison)
         task_tell_outcome(&s->task, OUTCOME_POISON);
     if (is_gone && !plain_waits(&s->plain))
@@ -458,7 +468,9 @@ static void look_for_failure(struct supervision *s, bool is_gone, bool lingers)
 
 static void look_at_incarnation(struct supervision *s)
 {
-    bool is_gone = s->mpirun.child.ended;
+    bool is_gone =
+        s->mpirun.child.ended ||
+        (s->lost_hosts.count > 0 && lost_hosts_hold_mpirun(&s->lost_hosts, have_all_left(s)));
     if (s->task.supervisor.state == TASK_SETTLING) {
         observe_files(s);
     } else {
@@ -556,8 +568,8 @@ void observe(struct supervision *s)
     if (s->standby.child.pid > 0 && (s->standby.child.ended || mpirun_gives_up(&s->standby)))
         task_tell_type(&s->task, SUPERVISOR_STANDBY_FAILED);
     /* mpirun takes up to a second from its report of a lost host to its end. */
-    bool gives_up = supervisor_is_running(supervisor) && !supervisor->policy.outlives_hosts &&
-                    !s->task.settings->plain && mpirun_gives_up(&s->mpirun);
+    bool gives_up = supervisor_is_running(supervisor) && !s->task.settings->plain &&
+                    mpirun_gives_up(&s->mpirun);
     if (gives_up)
         task_tell_outcome(&s->task, OUTCOME_GONE);
     if (clock_now_s() < s->chores.look_s && s->mpirun.child.ended == had_ended && !hands_over &&

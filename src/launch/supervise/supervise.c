@@ -67,7 +67,7 @@ static void open_supervisor(struct supervision *s)
         .by_batch = batch_reaches(s->task.places->agent),
         .grows = settings->job.nodes.most > 0,
         .has_lease = s->leadership.lease.term > 0,
-        .outlives_hosts = command_may_outlive_hosts(&settings->allotment->command)};
+        .outlives_hosts = command_outlives_hosts(&settings->allotment->command)};
     supervisor_init(&s->task.supervisor, &policy, now_s);
     task_tell(&s->task, (struct supervisor_event){.type = SUPERVISOR_WANT,
                                                   .count = settings->allotment->member_count});
@@ -80,12 +80,33 @@ static void open_supervisor(struct supervision *s)
 
 static bool accuse_of_link(void *context, const char *host, bool removes, const char *text)
 {
-    return health_accuse(context, host, removes ? EVIDENCE_PROOF : EVIDENCE_REMARK, text);
+    struct supervision *s = context;
+    return health_accuse(&s->health, host, removes ? EVIDENCE_PROOF : EVIDENCE_REMARK, text);
+}
+
+static bool leave_out(void *context, uint32_t host)
+{
+    struct supervision *s = context;
+    bool goes_on =
+        supervisor_may_go_on_without(&s->task.supervisor, &s->task.supervisor.hosts[host]);
+    if (goes_on)
+        task_tell(&s->task,
+                  (struct supervisor_event){.type = SUPERVISOR_DAEMON_LOST, .host = host});
+    return goes_on;
+}
+
+static bool is_alive(void *context, const char *name)
+{
+    const struct task *task = &((struct supervision *)context)->task;
+    const struct place *place = places_find(task->places, name);
+    return place && task->supervisor.policy.outlives_hosts &&
+           supervisor_hears(&task->supervisor, task_host(task, place));
 }
 
 static void note_hang(void *context, int32_t pid)
 {
-    health_note_hang(context, pid);
+    struct supervision *s = context;
+    health_note_hang(&s->health, pid);
 }
 
 static int open_detector(struct supervision *s, struct error *error)
@@ -95,11 +116,13 @@ static int open_detector(struct supervision *s, struct error *error)
                                          .rundir = s->task.settings->rundir,
                                          .hears_nobody = s->task.settings->plain != NULL,
                                          .peer = places_peer(s->task.places),
-                                         .awaits_mpi = s->task.supervisor.policy.outlives_hosts,
+                                         .outlives_hosts = s->task.supervisor.policy.outlives_hosts,
                                          .keepers = &s->task.keepers,
                                          .accuse = accuse_of_link,
                                          .note_hang = note_hang,
-                                         .context = &s->health};
+                                         .leave_out = leave_out,
+                                         .is_alive = is_alive,
+                                         .context = s};
     return detector_open(&s->monitor.detector, &settings, error);
 }
 
@@ -201,6 +224,7 @@ static void close_parts(struct supervision *s)
     request_queue_close(&s->task.requests);
     board_close(&s->task.board);
     health_close(&s->health);
+    lost_hosts_close(&s->lost_hosts);
     script_news_close(&s->cause.script);
     rank_ends_clear(&s->cause.ends);
     signals_close(&s->signals);
@@ -230,10 +254,10 @@ int supervise(const struct supervise_settings *settings, struct supervise_result
     s->task.starts.best_checkpoint = -1;
     s->signals.task = s->requests.task = s->joins.task = s->growth.task = s->leadership.task =
         s->job_step.task = s->plain.task = s->monitor.task = s->health.task = s->cause.task =
-            s->flush.task = &s->task;
+            s->flush.task = s->lost_hosts.task = &s->task;
     s->plain.mpirun = s->monitor.mpirun = &s->mpirun;
     s->monitor.plain = &s->plain;
-    s->health.monitor = s->cause.monitor = &s->monitor;
+    s->health.monitor = s->cause.monitor = s->lost_hosts.monitor = &s->monitor;
     s->cause.job_step = &s->job_step;
     s->cause.yield = &s->requests.yield;
     s->leadership.host_file = settings->hostfile;

@@ -12,6 +12,7 @@
 #include "launch/supervise/flush.h"
 #include "launch/supervise/health.h"
 #include "launch/supervise/leadership.h"
+#include "launch/supervise/lost_hosts.h"
 #include "launch/supervise/rollback.h"
 #include "launch/supervise/signals.h"
 
@@ -41,6 +42,7 @@ struct supervision {
     struct signals signals;
     struct cause cause;
     struct health health;
+    struct lost_hosts lost_hosts;
     struct host_watch host_watch;
     struct joins joins;
     struct growth growth;

@@ -122,6 +122,12 @@ const char *mpirun_lost_host(const struct mpirun *mpirun)
     return *name ? name : NULL;
 }
 
+void mpirun_note_lost_host(struct mpirun *mpirun, const char *name)
+{
+    if (!mpirun_lost_host(mpirun))
+        snprintf(mpirun->output.lost_host, sizeof mpirun->output.lost_host, "%s", name);
+}
+
 static bool is_in_tail(const char *path, const char *text)
 {
     char tail[TAIL_BYTES];

@@ -42,6 +42,8 @@ void mpirun_close(struct mpirun *mpirun);
 bool mpirun_exited_with(const struct mpirun *mpirun, int exit_status);
 /* Returns the host whose daemon mpirun reported as lost, or NULL. */
 const char *mpirun_lost_host(const struct mpirun *mpirun);
+/* Makes mpirun_lost_host() name a host whose loss was hidden from mpirun. */
+void mpirun_note_lost_host(struct mpirun *mpirun, const char *name);
 /* Returns true, once, after this mpirun has reported the loss of a host. The same report from an
  * mpirun that the program runs does not count. */
 bool mpirun_gives_up(struct mpirun *mpirun);

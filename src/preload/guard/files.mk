@@ -5,4 +5,6 @@ libonward_guard_la_CFLAGS = $(plain_cflags)
 libonward_guard_la_LDFLAGS = -Wl,--as-needed $(old_libc_ldflags) -shared -version-info 0:0:0
 libonward_guard_la_SOURCES = \
 	src/preload/guard/guard.c \
-	src/preload/guard/guard.h
+	src/preload/guard/guard.h \
+	src/preload/guard/lost_daemons.c \
+	src/preload/guard/lost_daemons.h

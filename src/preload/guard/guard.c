@@ -16,6 +16,8 @@
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 
+#include "preload/guard/lost_daemons.h"
+
 /* One end of a connection, in network order. An IPv4 address within IPv6 counts as IPv4. */
 struct endpoint {
     sa_family_t family;
@@ -138,7 +140,10 @@ static bool is_admitted(int listener, int fd)
         return true;
     if (find_socket(&peer, &own, &found) == 0 && found.idiag_state != TCP_LISTEN)
         return found.idiag_inode != 0 && (found.idiag_uid == geteuid() || found.idiag_uid == 0);
-    return is_on_other_host(&peer) || lacks_socket_owners(listener);
+    if (!is_on_other_host(&peer))
+        return lacks_socket_owners(listener);
+    lost_daemons_watch(fd, peer.family, peer.address);
+    return true;
 }
 
 /* PMIx closes its port after any error but EAGAIN. */
@@ -157,6 +162,8 @@ __attribute__((visibility("default"))) int accept(int listener, __SOCKADDR_ARG a
  * not get it, so that their own servers admit whom they like. */
 __attribute__((constructor)) static void stay_out_of_ranks(void)
 {
-    if (dlsym(RTLD_DEFAULT, "prte_init") || dlsym(RTLD_DEFAULT, "orte_init"))
-        free(guard_leave_preload());
+    if (!dlsym(RTLD_DEFAULT, "prte_init") && !dlsym(RTLD_DEFAULT, "orte_init"))
+        return;
+    free(guard_leave_preload());
+    lost_daemons_begin();
 }

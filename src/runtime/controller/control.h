@@ -49,12 +49,13 @@ struct control {
     /* The newest warning from a worker. The workers of a host may all send the same one. */
     char worker_warning[WARNING_BYTES];
     struct control_timers timers;
-    int64_t fed_us;             /* when the core got its last event */
-    int64_t resumed_us;         /* when its newest long pause ended; 0: it had none */
-    struct {                    /* the hosts */
-        json_t *host_index;     /* made by control_index_hosts() */
-        bool hosts_changed;     /* the hosts differ from the launcher's list */
-        bool had_several_hosts; /* an earlier host list had more than one host */
+    int64_t fed_us;                  /* when the core got its last event */
+    int64_t resumed_us;              /* when its newest long pause ended; 0: it had none */
+    struct {                         /* the hosts */
+        json_t *host_index;          /* made by control_index_hosts() */
+        bool hosts_changed;          /* the hosts differ from the launcher's list */
+        uint32_t dropped_host_count; /* the lost hosts that control_drop_lost_hosts has seen */
+        bool had_several_hosts;      /* an earlier host list had more than one host */
     };
 
     struct control_calls calls;

@@ -10,7 +10,7 @@
 #include "store/rundir/rundir_request.h"
 
 /* The steps go on while Ctrl-Z or a slow reader holds the launcher up. */
-static const double log_limit_s = 1, request_limit_s = 0.1;
+static const double log_limit_s = 1, request_limit_s = 0.1, slots_limit_s = 3;
 
 /* Releases the request. */
 static int call(json_t *request)
@@ -115,6 +115,17 @@ bool control_fetch_request(struct onward *ow, struct run_request *request)
     if (calls->request < 0)
         await_request(calls);
     return is_found;
+}
+
+json_t *control_ask_slot_limits(const struct onward *ow)
+{
+    int fd = call(name_call(ow, "slots"));
+    json_t *limits = await_value(&fd, slots_limit_s);
+    keeper_call_end(&fd);
+    if (json_is_object(limits))
+        return limits;
+    json_decref(limits);
+    return NULL;
 }
 
 /* MPI reports only a killed process to the other members. */

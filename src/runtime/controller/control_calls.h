@@ -32,6 +32,10 @@ void control_await_log(struct onward *ow);
 /* Returns whether the launcher has given a request. */
 bool control_fetch_request(struct onward *ow, struct run_request *request);
 
+/* Returns {HOST: SLOTS} for the hosts that cannot take all their listed slots now, because they are
+ * silent, drained or sick. Returns NULL if the launcher does not answer. */
+json_t *control_ask_slot_limits(const struct onward *ow);
+
 /* A member that is cut off from its launcher sees the other hosts vanish, and would go on alone. So
  * the launcher has to confirm the incarnation first. Without that the member kills itself. The
  * first call is for a member that takes over, and the second for the reports of a change. */

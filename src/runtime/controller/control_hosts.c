@@ -109,6 +109,22 @@ void control_take_hosts(struct onward *ow, const char *changes)
     replace_hosts(ow, merged);
 }
 
+void control_drop_lost_hosts(struct onward *ow)
+{
+    char name[PLACE_NAME_BYTES], change[PLACE_NAME_BYTES + 2];
+    uint32_t slots, lost_count = lost_hosts_count(ow->lost_hosts);
+    char *listed = lost_count > ow->control->dropped_host_count ? strdup(ow->options.hosts) : NULL;
+    if (!listed)
+        return;
+    ow->control->dropped_host_count = lost_count;
+    for (const char *rest = listed; place_next_host(&rest, name, &slots);) {
+        snprintf(change, sizeof change, "%s:0", name);
+        if (lost_hosts_include(ow->lost_hosts, name))
+            control_take_hosts(ow, change);
+    }
+    free(listed);
+}
+
 void *control_save_hosts(const struct onward *ow, size_t *size)
 {
     char *hosts = ow->control->hosts_changed ? strdup(ow->options.hosts) : NULL;

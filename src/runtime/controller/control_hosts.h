@@ -46,6 +46,8 @@ bool control_judge_hosts(const struct onward *ow, struct run_request *request, b
 
 /* Applies accepted changes (NAME:SLOTS,...) to the hosts that are already in the host list. */
 void control_take_hosts(struct onward *ow, const char *changes);
+/* Takes the hosts that this mpirun has lost off the list. */
+void control_drop_lost_hosts(struct onward *ow);
 
 /* Serializes the hosts for the opening; the caller frees the result. Returns NULL and size 0 while
  * the hosts match the launcher's list. */

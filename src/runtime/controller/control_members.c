@@ -230,7 +230,6 @@ void control_lose_missing(struct onward *ow, const struct change_report *reports
 {
     size_t present_count = count < CONTROLLER_MAX_MEMBERS ? (size_t)count : CONTROLLER_MAX_MEMBERS;
     struct witnesses witnesses = {newest_step(ow, reports, count), traces_collect(reports, count)};
-    control_note_used_hosts(ow);
     lose_programs(ow, reports, count, seats, &witnesses);
     const uint32_t *present = sort_ids(seats, present_count);
     struct controller *core = ow->control->core;

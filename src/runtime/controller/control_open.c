@@ -261,7 +261,6 @@ void control_destroy(struct onward *ow)
     control_release_members(ow);
     control_release_pace(ow);
     json_decref(ow->control->host_index);
-    json_decref(ow->control->spawns.doubted_hosts);
     free(ow->control);
     ow->control = NULL;
 }

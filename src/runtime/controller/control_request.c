@@ -6,6 +6,7 @@
 #include "base/say.h"
 #include "core/place.h"
 #include "runtime/controller/control.h"
+#include "runtime/controller/free_slots.h"
 #include "store/rundir/rundir_request.h"
 
 struct request_name {

@@ -35,6 +35,8 @@ libruntime_la_SOURCES += \
 	src/runtime/controller/control_verify.h \
 	src/runtime/controller/epoch.c \
 	src/runtime/controller/epoch.h \
+	src/runtime/controller/free_slots.c \
+	src/runtime/controller/free_slots.h \
 	src/runtime/controller/service.c \
 	src/runtime/controller/service.h \
 	src/runtime/controller/spawn.c \

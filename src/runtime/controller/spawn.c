@@ -5,10 +5,8 @@
  * so the next controller never spawns. The launcher must then restart the task to add workers. In a
  * change, where too few are left to go on, the newcomers are waited for, within a bound.
  *
- * The runtime limits what is possible (doc/developers/open-mpi.md). With PRRTE 3 only spawns on the
- * controller's host work. PRRTE 5 also reaches the other hosts that mpirun started with. For any
- * further host, the launcher makes an orderly restart (core/supervisor/plan.c). If one of several
- * processes spawned in one call is lost, no process can join any more, so a call spawns one. */
+ * One call spawns all missing workers, on any living hosts of this mpirun, so they join in one
+ * change. For any further host, the launcher makes an orderly restart (core/supervisor/plan.c). */
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>
@@ -20,6 +18,7 @@
 #include "base/background.h"
 #include "base/clock.h"
 #include "base/first_versions.h"
+#include "base/keeper_call.h"
 #include "base/match.h"
 #include "base/message.h"
 #include "base/process.h"
@@ -27,26 +26,28 @@
 #include "core/place.h"
 #include "runtime/controller/awaited.h"
 #include "runtime/controller/control.h"
+#include "runtime/controller/free_slots.h"
 #include "runtime/member/fault.h"
 #include "runtime/member/marks.h"
 #include "runtime/member/options.h"
 #include "runtime/member/watchdog.h"
 #include "store/io/file.h"
 
-/* ---- the newcomer ----
- * Watches the new process while the controller is inside MPI_Comm_spawn.
+/* ---- the newcomers ----
+ * Watches the new processes while the controller is inside MPI_Comm_spawn.
  *
- * If the new process dies before starting MPI, the call never returns and the task has no leader.
- * The controller then kills itself after a second, and another member takes over. */
+ * If one of them dies before starting MPI, or its host is lost, the call never returns and the task
+ * has no leader. The controller then kills itself after a second, and another member takes over. */
 
 struct newcomer_watch {
     struct background_task task;
     atomic_bool is_over;
-    char path[PATH_MAX]; /* as in spawned.h */
+    struct lost_hosts *lost_hosts;
+    const char *hosts;   /* NAME:COUNT,... of the newcomers */
+    const char *end_key; /* as in spawned.h */
 };
 
-/* The controller kills itself once the newcomer is missing in 50 polls in a row, or one second. If
- * MPI notices the newcomer's death at all, it does so by then. */
+/* If MPI notices a newcomer's death at all, it does so within 50 looks, or one second. */
 enum { WATCH_NS = 20000000, LOOKS_WITHOUT_IT = 50 };
 
 /* The controller waits for this thread after the spawn, so the thread sleeps in short naps. */
@@ -57,27 +58,35 @@ static void await_next_look(struct newcomer_watch *watch)
         sleep_ns(NAP_NS);
 }
 
-static void watch_newcomer(void *argument)
+static bool is_one_gone(const struct newcomer_watch *watch, int *end_call)
+{
+    char name[PLACE_NAME_BYTES], *answer = keeper_call_await(end_call, 0);
+    bool is_gone = answer != NULL;
+    free(answer);
+    uint32_t count;
+    for (const char *rest = watch->hosts; !is_gone && place_next_host(&rest, name, &count);)
+        is_gone = lost_hosts_include(watch->lost_hosts, name);
+    return is_gone;
+}
+
+static void watch_newcomers(void *argument)
 {
     struct newcomer_watch *watch = argument;
-    struct process process;
+    int end_call = keeper_call_expect(NULL, watch->end_key);
     for (int missed = 0; !atomic_load(&watch->is_over) && missed < LOOKS_WITHOUT_IT;) {
         await_next_look(watch);
-        pid_t pid = spawned_process(watch->path);
-        missed = pid > 0 && !process_read(pid, &process) ? missed + 1 : 0;
+        missed += missed > 0 || is_one_gone(watch, &end_call);
     }
+    keeper_call_end(&end_call);
     if (!atomic_load(&watch->is_over))
         kill(getpid(), SIGKILL);
 }
 
-/* Starts the watching thread. It cannot see a process on another host. Without the thread, the
- * slower watchdog still bounds the spawn. */
-static void newcomer_watch_begin(struct newcomer_watch *watch, const char *path, bool is_remote)
+/* Starts the watching thread. Without the thread, the slower watchdog still bounds the spawn. */
+static void newcomer_watch_begin(struct newcomer_watch *watch)
 {
-    *watch = (struct newcomer_watch){.is_over = false};
-    snprintf(watch->path, sizeof watch->path, "%s", path);
-    if (is_remote ||
-        background_begin(&watch->task, BACKGROUND_NORMAL, watch_newcomer, watch, NULL) != ONWARD_OK)
+    if (background_begin(&watch->task, BACKGROUND_NORMAL, watch_newcomers, watch, NULL) !=
+        ONWARD_OK)
         atomic_store(&watch->is_over, true);
 }
 
@@ -101,7 +110,8 @@ enum {
 };
 enum { COMMAND_BYTES = 128 * 1024, MAX_ARGUMENTS = 1024, PROGRAM_BYTES = 4096 };
 
-#define SPAWN_FILE "spawned.env"
+#define ENVIRONMENT_FILE "spawned.env"
+#define HOST_FILE "spawned.hosts"
 
 /* The command that starts a newcomer: this process's own command line. If this process runs under
  * onward-rank, so does the newcomer. onward-rank adopts the whole environment before the program
@@ -158,111 +168,50 @@ static int read_command(struct command *command, struct error *error)
     return ONWARD_OK;
 }
 
-/* Writes the environment to a file, because MPI passes only a few hundred bytes to a newcomer.
- * `variable` gets the NAME=PATH that points to the file. */
-static int write_environment(const char *path, char *variable, size_t variable_bytes,
-                             struct error *error)
+/* mpirun's daemon is the parent of the two processes of onward-rank. Returns 0 without these. */
+static pid_t find_daemon(void)
 {
-    static const char name[] = SPAWNED_VARIABLE "=";
-    if (strlen(path) + sizeof name > variable_bytes)
-        return error_set(error, ONWARD_ERR_LIMIT,
-                         "%s: the path is too long to be handed to a spawned process, expected at "
-                         "most %zu bytes",
-                         path, variable_bytes - sizeof name);
-    snprintf(variable, variable_bytes, "%s%s", name, path);
-    return spawned_write(path, error);
+    struct process process = {.parent = find_ancestor(RANK_PROGRAM)};
+    while (process.parent > 0 && process_is_called(process.parent, RANK_PROGRAM))
+        if (!process_read(process.parent, &process))
+            return 0;
+    return process.parent;
 }
 
-static bool is_draining(const struct onward *ow, uint32_t member)
+/* MPI passes only a few hundred bytes to mpirun and the newcomers, so the rest is in files. */
+static int name_file(const struct onward *ow, const char *prefix, const char *name,
+                     char text[TRANSPORT_INFO_BYTES], struct error *error)
 {
-    const struct core_member *found = controller_find(ow->control->core, member);
-    return found && found->state == MEMBER_DRAINING;
+    if (snprintf(text, TRANSPORT_INFO_BYTES, "%s%s/%s", prefix, ow->run.path, name) <
+        TRANSPORT_INFO_BYTES)
+        return ONWARD_OK;
+    return error_set(error, ONWARD_ERR_LIMIT,
+                     "%s/%s: the path is too long to be handed to a spawned process, expected at "
+                     "most %zu bytes",
+                     ow->run.path, name, TRANSPORT_INFO_BYTES - 1 - strlen(prefix));
 }
 
-static bool is_named(const struct seat *seat, const struct controller_event *drain)
+/* Writes a line for each newcomer. `hosts` is NAME:COUNT,... */
+static int write_host_file(const char *path, const char *hosts, struct error *error)
 {
-    return drain &&
-           (drain->member ? seat->member == drain->member : place_hash(seat->host) == drain->host);
+    char name[PLACE_NAME_BYTES];
+    struct file_stream stream;
+    int code = file_stream_open(&stream, path, error);
+    if (code != ONWARD_OK)
+        return code;
+    for (uint32_t count; place_next_host(&hosts, name, &count);)
+        while (count-- > 0)
+            fprintf(stream.file, "%s\n", name);
+    return file_stream_finish(ONWARD_OK, &stream, error);
 }
 
-/* Returns {HOST: SLOTS IN USE}; a dedicated controller takes no slot. A host counts as full if one
- * of its members drains, or is named by `drain`: a spawn there would undo the drain. */
-static json_t *count_slots_used(const struct onward *ow, const struct controller_event *drain)
+static void remove_files(const struct onward *ow)
 {
-    char key[PLACE_NAME_BYTES];
-    json_t *table = json_object();
-    for (uint32_t i = ow->dedicated ? 1 : 0; i < ow->seats.count; i++) {
-        const struct seat *seat = &ow->seats.list[i];
-        json_int_t used = json_integer_value(json_object_get(table, place_key(seat->host, key)));
-        bool is_full = used == UINT32_MAX || is_draining(ow, seat->member) || is_named(seat, drain);
-        json_object_set_new_nocheck(table, key, json_integer(is_full ? UINT32_MAX : used + 1));
-    }
-    return table;
-}
-
-enum reach { OWN_HOST, REACHED_HOSTS, ANY_HOST };
-
-struct usage {
-    const struct onward *ow;
-    enum reach reach;
-    json_t *table; /* result of count_slots_used() */
-};
-
-/* Keeps spawns away from this host whenever it has no member: it may be dead then, or drained. */
-static void doubt_host(struct onward *ow, const char *host)
-{
-    char key[PLACE_NAME_BYTES];
-    struct spawns *spawns = &ow->control->spawns;
-    if (!spawns->doubted_hosts)
-        spawns->doubted_hosts = json_object();
-    json_object_set_new_nocheck(spawns->doubted_hosts, place_key(host, key), json_true());
-}
-
-void control_note_used_hosts(struct onward *ow)
-{
-    for (uint32_t i = 0; getenv(REMOTE_SPAWNS_VARIABLE) && i < ow->seats.count; i++)
-        doubt_host(ow, ow->seats.list[i].host);
-}
-
-static uint32_t slots_used(const void *context, const char *name)
-{
-    const struct usage *usage = context;
-    const struct onward *ow = usage->ow;
-    char key[PLACE_NAME_BYTES];
-    const char *host = control_listed_host(ow, name);
-    const json_t *used = json_object_get(usage->table, place_key(host, key));
-    bool is_reached = usage->reach == ANY_HOST || place_same_host(ow->host, host) ||
-                      (usage->reach == REACHED_HOSTS && getenv(REMOTE_SPAWNS_VARIABLE) &&
-                       (used || !json_object_get(ow->control->spawns.doubted_hosts, key)));
-    return usage->table && is_reached ? (uint32_t)json_integer_value(used) : UINT32_MAX;
-}
-
-/* Finds up to `wanted` free slots on one host. drain may be NULL. Returns false if the list of
- * hosts cannot be read. */
-static bool find_slots(const struct onward *ow, enum reach reach,
-                       const struct controller_event *drain, uint32_t wanted,
-                       struct placement *place)
-{
-    struct usage usage = {ow, reach, count_slots_used(ow, drain)};
-    bool is_read = place_choose(ow->options.hosts, wanted, slots_used, &usage, place);
-    json_decref(usage.table);
-    return is_read;
-}
-
-static bool has_free_slot(const struct onward *ow, enum reach reach)
-{
-    struct placement place;
-    return !*ow->options.hosts || (find_slots(ow, reach, NULL, 1, &place) && place.count > 0);
-}
-
-/* Without a host list no free slot is known, so the result is 0. */
-uint32_t control_slots_after_drain(const struct onward *ow, const struct controller_event *request)
-{
-    struct placement place;
-    uint32_t min_workers = controller_get_policy(ow->control->core)->min_workers;
-    if (!*ow->options.hosts || !find_slots(ow, REACHED_HOSTS, request, min_workers, &place))
-        return 0;
-    return place.count;
+    char path[TRANSPORT_INFO_BYTES];
+    if (name_file(ow, "", ENVIRONMENT_FILE, path, NULL) == ONWARD_OK)
+        unlink(path);
+    if (name_file(ow, "", HOST_FILE, path, NULL) == ONWARD_OK)
+        unlink(path);
 }
 
 /* From MAX_FAILURES on, control_is_barred() tells the launcher. The controller keeps trying, in
@@ -273,38 +222,6 @@ void control_count_spawn(struct onward *ow, bool has_joined)
     *failures = has_joined ? 0 : *failures + 1;
     if (*failures == MAX_FAILURES)
         control_tell(ow, MESSAGE(SPAWNS_REFUSED, "%u", *failures));
-}
-
-int64_t control_present_count(const struct onward *ow)
-{
-    const struct controller *core = ow->control->core;
-    return (int64_t)controller_worker_count(core) + controller_spare_count(core);
-}
-
-/* Returns whether the only free slots are on hosts that no spawn reaches. Every status write calls
- * this, so it must be cheap. */
-static bool is_far_alone(const struct onward *ow)
-{
-    return control_present_count(ow) < control_slot_count(ow, "") &&
-           !has_free_slot(ow, REACHED_HOSTS) && has_free_slot(ow, ANY_HOST);
-}
-
-/* The controller's own host comes first, since it is known to live. */
-static int choose_place(const struct onward *ow, struct placement *place, bool *is_remote,
-                        struct error *error)
-{
-    const char *hosts = ow->options.hosts;
-    if (!find_slots(ow, OWN_HOST, NULL, 1, place))
-        return error_set(error, ONWARD_ERR_INPUT, "hosts '%.200s': expected NAME:SLOTS,...", hosts);
-    *is_remote = place->count == 0;
-    if (place->count > 0 || (find_slots(ow, REACHED_HOSTS, NULL, 1, place) && place->count > 0))
-        return ONWARD_OK;
-    if (!is_far_alone(ow))
-        return error_set(error, ONWARD_ERR_LIMIT, "no slot is free on any host");
-    return error_set(error, ONWARD_ERR_LIMIT, "%s: members come there when mpirun starts again",
-                     getenv(REMOTE_SPAWNS_VARIABLE)
-                         ? "only hosts that have failed have a free slot"
-                         : "MPI cannot spawn onto other hosts than the controller's");
 }
 
 /* Spawns the program if it is executable. MPI's own check sees only the onward-rank wrapper, which
@@ -320,59 +237,62 @@ static int spawn_program(struct onward *ow, const struct command *command,
     return transport_spawn(ow->transport, spawn, news, sizeof *news, error);
 }
 
-static int spawn_at(struct onward *ow, const struct command *command, const struct placement *place,
-                    struct transport_spawn *spawn, struct error *error)
+static int spawn_watched(struct onward *ow, const struct command *command,
+                         const struct transport_spawn *spawn, struct newcomer_watch *watch,
+                         struct error *error)
 {
     struct open_news *news = calloc(1, sizeof *news);
     if (!news)
         return error_set(error, ONWARD_ERR_MEMORY, "no memory to spawn");
     *news = (struct open_news){ONWARD_OK, ow->run, ow->error};
-    spawn->count = ow->control->spawns.newcomer_count = place->count;
-    spawn->host = *place->hosts ? place->hosts : NULL;
+    ow->control->spawns.newcomer_count = spawn->count;
+    newcomer_watch_begin(watch);
     int code = spawn_program(ow, command, spawn, news, error);
+    newcomer_watch_end(watch);
     if (code != ONWARD_OK)
         control_count_spawn(ow, false);
     free(news);
     return code;
 }
 
-/* MPI gives no reason, and the usual one is a host that has died unnoticed. */
-static int give_up_host(struct onward *ow, const struct placement *place, struct error *error)
+static int spawn_on(struct onward *ow, const struct command *command, const char *hosts,
+                    uint32_t count, struct error *error)
 {
-    char name[PLACE_NAME_BYTES] = "";
-    uint32_t slots;
-    const char *hosts = place->hosts;
-    place_next_host(&hosts, name, &slots);
-    doubt_host(ow, control_listed_host(ow, name));
-    return error_set(error, ONWARD_ERR_MPI, "mpirun cannot start a process on host %s", name);
+    static const char prefix[] = SPAWNED_VARIABLE "=";
+    char environment[TRANSPORT_INFO_BYTES], host_file[TRANSPORT_INFO_BYTES], end_key[64];
+    snprintf(end_key, sizeof end_key, "spawned/%u/%lld", ow->member, (long long)clock_ns());
+    struct newcomer_watch watch = {
+        .lost_hosts = ow->lost_hosts, .hosts = hosts, .end_key = end_key};
+    struct transport_spawn spawn = {.program =
+                                        *command->parent ? command->parent : command->program,
+                                    .arguments = (char **)command->arguments,
+                                    .count = count,
+                                    .host_file = *hosts ? host_file : NULL,
+                                    .environment = environment};
+    int code = name_file(ow, prefix, ENVIRONMENT_FILE, environment, error);
+    if (code == ONWARD_OK)
+        code = spawned_write(environment + strlen(prefix), find_daemon(), end_key, error);
+    if (code == ONWARD_OK && *hosts)
+        code = name_file(ow, "", HOST_FILE, host_file, error);
+    if (code == ONWARD_OK && *hosts)
+        code = write_host_file(host_file, hosts, error);
+    return code == ONWARD_OK ? spawn_watched(ow, command, &spawn, &watch, error) : code;
 }
 
-static int start_newcomers(struct onward *ow, struct error *error)
+/* A plain mpirun kills all processes of a spawn when one of them dies, so it gets one at a time. */
+static int start_newcomers(struct onward *ow, uint32_t wanted, struct error *error)
 {
-    struct placement place;
-    struct transport_spawn spawn = {0};
+    char *hosts = NULL;
+    uint32_t count = 0;
     struct command *command = malloc(sizeof *command);
-    char environment[TRANSPORT_INFO_BYTES], path[PROGRAM_BYTES];
-    struct newcomer_watch watch;
-    bool is_remote = false;
     int code = command ? read_command(command, error)
                        : error_set(error, ONWARD_ERR_MEMORY, "no memory to spawn");
     if (code == ONWARD_OK)
-        code = file_join(path, sizeof path, ow->run.path, SPAWN_FILE, error);
+        code =
+            control_choose_slots(ow, keeper_call_is_possible() ? wanted : 1, &hosts, &count, error);
     if (code == ONWARD_OK)
-        code = write_environment(path, environment, sizeof environment, error);
-    if (code == ONWARD_OK)
-        code = choose_place(ow, &place, &is_remote, error);
-    if (code == ONWARD_OK) {
-        spawn.program = *command->parent ? command->parent : command->program;
-        spawn.arguments = command->arguments;
-        spawn.environment = environment;
-        newcomer_watch_begin(&watch, path, is_remote);
-        code = spawn_at(ow, command, &place, &spawn, error);
-        newcomer_watch_end(&watch);
-        if (code == ONWARD_ERR_MPI && is_remote)
-            code = give_up_host(ow, &place, error);
-    }
+        code = spawn_on(ow, command, hosts, count, error);
+    free(hosts);
     free(command);
     return code;
 }
@@ -381,16 +301,16 @@ static int start_newcomers(struct onward *ow, struct error *error)
  * orders can be sent. */
 static void announce(struct onward *ow, bool spawns)
 {
+    struct message order = {
+        .kind = ORDER_SPAWNS, .code = spawns, .step = lost_hosts_count(ow->lost_hosts)};
     if (!epoch_is_changing(ow))
-        control_order(ow, (struct message){.kind = ORDER_SPAWNS, .code = spawns}, false);
+        control_order(ow, order, false);
 }
 
 static void tell_result(struct onward *ow, bool came)
 {
     uint32_t tried = ow->control->spawns.newcomer_count;
-    char path[PROGRAM_BYTES];
-    if (file_join(path, sizeof path, ow->run.path, SPAWN_FILE, NULL) == ONWARD_OK)
-        spawned_remove(path);
+    remove_files(ow);
     ow->control->spawns.newcomer_count = 0;
     if (!came)
         transport_dismiss(ow->transport);
@@ -408,7 +328,7 @@ static void start_ordered(struct onward *ow)
     announce(ow, true);
     watchdog_arm(ow->marks.watchdog, options_spawn_limit_s(), WATCHDOG_KILL);
     mark_blocked(ow, true);
-    int code = start_newcomers(ow, &error);
+    int code = start_newcomers(ow, count, &error);
     mark_blocked(ow, false);
     watchdog_disarm(ow->marks.watchdog);
     fault_at_phase(ow, INJECT_PHASE_SPAWN);
@@ -460,10 +380,12 @@ void control_look_at_newcomers(struct onward *ow)
     }
 }
 
+/* A host that was lost meanwhile explains the end of that spawn, and gets no further one. */
 void control_inherit_spawn(struct onward *ow)
 {
     struct controller *core = ow->control->core;
-    if (!ow->heritage.is_spawning || !controller_get_policy(core)->can_spawn)
+    if (!ow->heritage.is_spawning || !controller_get_policy(core)->can_spawn ||
+        lost_hosts_count(ow->lost_hosts) > ow->heritage.lost_host_count)
         return;
     controller_stop_spawns(core); /* another hung spawn would kill this controller too */
     control_warn(ow,
@@ -474,7 +396,7 @@ void control_inherit_spawn(struct onward *ow)
 bool control_is_barred(const struct onward *ow)
 {
     return !controller_get_policy(ow->control->core)->can_spawn ||
-           ow->control->spawns.failures >= MAX_FAILURES || is_far_alone(ow);
+           ow->control->spawns.failures >= MAX_FAILURES;
 }
 
 bool control_awaits_workers(const struct onward *ow)
@@ -482,7 +404,7 @@ bool control_awaits_workers(const struct onward *ow)
     const struct controller *core = ow->control->core;
     return controller_get_policy(core)->replace == REPLACE_SPAWN &&
            controller_worker_count(core) < controller_desired_count(core) &&
-           has_free_slot(ow, ANY_HOST);
+           control_has_free_slot(ow);
 }
 
 /* A spawn blocks the controller. Outside a change it is therefore put off until a worker of the new

@@ -2,11 +2,9 @@
 #ifndef RUNTIME_SPAWN_H
 #define RUNTIME_SPAWN_H
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-struct controller_event;
 struct onward;
 
 /* spawn.c alone knows the fields. */
@@ -18,19 +16,14 @@ struct spawns {
     bool lacks_slots;        /* the newest spawn found no slot, and the event log says so */
     uint32_t newcomer_count; /* spawned processes whose outcome the core does not know yet */
     int64_t deadline_ns;     /* when the wait for the newcomers ends */
-    json_t *doubted_hosts;   /* those that had a member, or failed a spawn; by place_key */
 };
 
 /* Orders `count` newcomers. The core gets the result later, or at once during a change. */
 void control_order_spawn(struct onward *ow, uint32_t count);
 /* Delays the next spawn where the end of a spawned member could disturb it. */
 void control_note_spawned_loss(struct onward *ow);
-/* Call this before the lineup changes. A host that loses its last member then gets no spawn. */
-void control_note_used_hosts(struct onward *ow);
 /* Counts a spawn that MPI has refused, or whose join is over. */
 void control_count_spawn(struct onward *ow, bool has_joined);
-/* Counts the workers and spares that are present. */
-int64_t control_present_count(const struct onward *ow);
 /* Starts the ordered newcomers, polls them, and tells the core the result once it is known. */
 void control_look_at_newcomers(struct onward *ow);
 /* Returns whether any newcomer is ordered or starting. */
@@ -41,11 +34,8 @@ bool control_offers_newcomers(struct onward *ow);
 bool control_lacks_slots(const struct onward *ow);
 /* Makes a new controller stop spawning for good if its predecessor never returned from a spawn. */
 void control_inherit_spawn(struct onward *ow);
-/* Returns whether new members need a relaunch. That is so in three cases: spawning is disabled,
- * several spawns have failed in a row, or no spawn reaches the hosts with free slots. */
+/* Returns whether new members need a relaunch, because spawning is disabled or several spawns have
+ * failed in a row. */
 bool control_is_barred(const struct onward *ow);
-/* Returns how many workers, up to min_workers, could be spawned after this drain request. Only one
- * host counts, and only if none of its members would be draining. */
-uint32_t control_slots_after_drain(const struct onward *ow, const struct controller_event *request);
 
 #endif

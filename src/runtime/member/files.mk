@@ -8,6 +8,8 @@ libruntime_la_SOURCES += \
 	src/runtime/member/fault.h \
 	src/runtime/member/handle.c \
 	src/runtime/member/handle.h \
+	src/runtime/member/lost_hosts.c \
+	src/runtime/member/lost_hosts.h \
 	src/runtime/member/marks.c \
 	src/runtime/member/marks.h \
 	src/runtime/member/messages.h \

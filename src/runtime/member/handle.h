@@ -16,6 +16,7 @@
 #include "core/lineup.h"
 #include "mpi/transport.h"
 #include "onward.h"
+#include "runtime/member/lost_hosts.h"
 #include "runtime/member/marks.h"
 #include "runtime/member/messages.h"
 #include "runtime/member/occupant.h"
@@ -53,7 +54,8 @@ struct heritage {
     size_t core_size;
     void *hosts; /* NULL: as the launcher named them */
     size_t host_size;
-    bool is_spawning; /* the controller is inside of a spawn, which may hang */
+    bool is_spawning;         /* the controller is inside of a spawn, which may hang */
+    uint32_t lost_host_count; /* as that spawn began */
 };
 
 struct task_end {
@@ -85,6 +87,7 @@ struct onward {
 
     /* Each of these structs is private to the folder that defines it. */
     struct marks marks;
+    struct lost_hosts *lost_hosts;
     struct faults *faults; /* NULL: there are none */
     struct epoch *epoch;
     struct state *state;

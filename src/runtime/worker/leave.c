@@ -130,6 +130,8 @@ static void on_finalize(void *context)
         return;
     leave_task(ow, "MPI_Finalize");
     worker_checkpoint_release(ow);
+    lost_hosts_end(ow->lost_hosts);
+    ow->lost_hosts = NULL;
     transport_retire(ow->transport);
     watchdog_disarm(ow->marks.watchdog);
 }

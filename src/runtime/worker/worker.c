@@ -146,6 +146,7 @@ void worker_take_order(struct onward *ow, const struct message *message)
         break;
     case ORDER_SPAWNS:
         ow->heritage.is_spawning = message->code != 0;
+        ow->heritage.lost_host_count = (uint32_t)message->step;
         break;
     case ORDER_CHANGE:
         transport_interrupt(ow->transport);

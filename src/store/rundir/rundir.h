@@ -179,8 +179,10 @@ void rundir_name_term(struct rundir *rundir, int64_t term);
 /* Lets a member write under the incarnation that its launcher claimed. `start` is the number of the
  * member's mpirun, or 0. Returns ONWARD_ERR_FENCED if the claim was for another start. */
 int rundir_join(struct rundir *rundir, int64_t incarnation, int64_t start, struct error *error);
-/* Returns ONWARD_ERR_FENCED if a newer incarnation has started. Call it before each commit. Any
- * thread may call it, except during a claim, join or close. */
+/* Adds {HOST: true}, the hosts that the owner's incarnation has lost, to its claim. */
+int rundir_fence_hosts(const struct rundir *rundir, json_t *hosts, struct error *error);
+/* Returns ONWARD_ERR_FENCED if a newer incarnation has started, or if this host is fenced. Call it
+ * before each commit. Any thread may call it, except during a claim, join or close. */
 int rundir_check_fence(const struct rundir *rundir, struct error *error);
 /* Wraps rundir_check_fence for the writers of file.h. The fence borrows rundir. */
 struct fence rundir_fence(const struct rundir *rundir);

@@ -4,7 +4,7 @@
  * the process ends, and over NFS also when the host dies. Children do not inherit it, because the
  * descriptor closes on exec. The file names the owner, for error messages and for hosts that cannot
  * see the lock (rundir_life.c). incarnation.json holds the newest incarnation; a process that works
- * under an older one is fenced. */
+ * under an older one is fenced. So is a process on a host that the incarnation has lost. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -25,19 +25,19 @@ enum { LOOK_NS = 10000000, LOCK_LOOKS = 50, OWNER_LOOKS = 10, CLAIM_ATTEMPTS = 8
 struct claim {
     int64_t incarnation, start; /* start: see rundir_name_start */
     bool is_own;                /* this process made the claim */
+    bool has_lost_this_host;
 };
 
-static bool is_own(const json_t *root)
+static bool is_own(const json_t *root, const char *host)
 {
-    char host[RUNDIR_HOST_BYTES] = "";
     const char *owner = json_string_value(json_object_get(root, "host"));
-    gethostname(host, sizeof host - 1);
     return owner && strcmp(owner, host) == 0 &&
            json_integer_value(json_object_get(root, "pid")) == (json_int_t)getpid();
 }
 
 static int read_claim(const struct rundir *rundir, struct claim *claim, struct error *error)
 {
+    char host[RUNDIR_HOST_BYTES] = "";
     json_t *root;
     *claim = (struct claim){.incarnation = 0};
     int code = rundir_read_json(rundir, "incarnation.json", &root, error);
@@ -47,7 +47,9 @@ static int read_claim(const struct rundir *rundir, struct claim *claim, struct e
         return code;
     json_int_t number = json_integer_value(json_object_get(root, "incarnation"));
     claim->start = json_integer_value(json_object_get(root, "start"));
-    claim->is_own = is_own(root);
+    gethostname(host, sizeof host - 1);
+    claim->is_own = is_own(root, host);
+    claim->has_lost_this_host = json_object_get(json_object_get(root, "lost_hosts"), host) != NULL;
     json_decref(root);
     if (number < 1)
         return error_set(error, ONWARD_ERR_CORRUPT,
@@ -272,8 +274,9 @@ static int remove_rival_drafts(const struct rundir *rundir, const char *own, str
 
 /* A compare-and-swap without locks. The claimant creates its draft, removes all other drafts, and
  * only then reads the newest claim. A rival that has read an older one has nothing left to rename,
- * however long it was paused. */
-static int swap_claim(const struct rundir *rundir, int64_t *next, struct error *error)
+ * however long it was paused. With lost_hosts, the claim is for the same incarnation again. */
+static int swap_claim(const struct rundir *rundir, json_t *lost_hosts, int64_t *next,
+                      struct error *error)
 {
     char path[PATH_MAX];
     struct file_stream draft;
@@ -288,9 +291,11 @@ static int swap_claim(const struct rundir *rundir, int64_t *next, struct error *
         code = read_claim(rundir, &newest, error);
     if (code == ONWARD_OK)
         code = check_owner(rundir, &newest, error);
-    *next =
-        (newest.incarnation > rundir->incarnation ? newest.incarnation : rundir->incarnation) + 1;
+    *next = newest.incarnation > rundir->incarnation ? newest.incarnation : rundir->incarnation;
+    *next += !lost_hosts;
     json_t *owner = describe_owner(*next, rundir->start);
+    if (lost_hosts)
+        json_object_set(owner, "lost_hosts", lost_hosts);
     if (code == ONWARD_OK && json_dumpf(owner, draft.file, JSON_INDENT(1)) != 0)
         code = error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", path);
     json_decref(owner);
@@ -298,11 +303,12 @@ static int swap_claim(const struct rundir *rundir, int64_t *next, struct error *
 }
 
 /* Tries again if a rival has removed the draft. Two rivals may remove each other's. */
-static int write_claim(const struct rundir *rundir, int64_t *next, struct error *error)
+static int write_claim(const struct rundir *rundir, json_t *lost_hosts, int64_t *next,
+                       struct error *error)
 {
     for (int attempt = 1;; attempt++) {
         struct error problem = {.errno_value = 0};
-        int code = swap_claim(rundir, next, &problem);
+        int code = swap_claim(rundir, lost_hosts, next, &problem);
         bool is_removed = code == ONWARD_ERR_IO &&
                           (problem.errno_value == ENOENT || problem.errno_value == ESTALE);
         if (code != ONWARD_OK && error)
@@ -320,7 +326,7 @@ int rundir_claim(struct rundir *rundir, int64_t *incarnation, struct error *erro
     int code = had_lock ? ONWARD_OK : take_lock(rundir, error);
     if (code != ONWARD_OK)
         return rundir_judge_access(code, error);
-    code = write_claim(rundir, &next, error);
+    code = write_claim(rundir, NULL, &next, error);
     if (code == ONWARD_OK) {
         sign_lock(rundir, next);
         rundir->incarnation = *incarnation = next;
@@ -328,6 +334,11 @@ int rundir_claim(struct rundir *rundir, int64_t *incarnation, struct error *erro
         rundir_let_go(rundir);
     }
     return rundir_judge_access(code, error);
+}
+
+int rundir_fence_hosts(const struct rundir *rundir, json_t *hosts, struct error *error)
+{
+    return write_claim(rundir, hosts, &(int64_t){0}, error);
 }
 
 int rundir_join(struct rundir *rundir, int64_t incarnation, int64_t start, struct error *error)
@@ -350,13 +361,16 @@ int rundir_join(struct rundir *rundir, int64_t incarnation, int64_t start, struc
 
 int rundir_check_fence(const struct rundir *rundir, struct error *error)
 {
-    int64_t newest;
-    int code = rundir_newest_incarnation(rundir, &newest, error);
+    struct claim newest;
+    int code = read_claim(rundir, &newest, error);
     if (code != ONWARD_OK)
         return code;
     if (rundir->incarnation == 0)
         return error_set(error, ONWARD_ERR_ORDER, "%s: neither claimed nor joined", rundir->path);
-    return check_newest(rundir, rundir->incarnation, newest, error);
+    if (newest.has_lost_this_host && !newest.is_own)
+        return error_set(error, ONWARD_ERR_FENCED, "%s: incarnation %lld goes on without this host",
+                         rundir->path, (long long)newest.incarnation);
+    return check_newest(rundir, rundir->incarnation, newest.incarnation, error);
 }
 
 static int check_fence(const void *rundir, struct error *error)

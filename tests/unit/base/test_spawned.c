@@ -15,7 +15,7 @@ START_TEST(hands_down)
     setenv("ONWARD_TASK", "spawner", 1);
     setenv("OTHER", "spawner", 1);
     setenv("PMIX_RANK", "7", 1);
-    ck_assert_int_eq(spawned_write(path, &error), ONWARD_OK);
+    ck_assert_int_eq(spawned_write(path, 0, "the/key", &error), ONWARD_OK);
     setenv(SPAWNED_VARIABLE, path, 1);
     setenv("ONWARD_TASK", "own", 1);
     setenv("OTHER", "own", 1);
@@ -26,11 +26,26 @@ START_TEST(hands_down)
     ck_assert(spawned_take_environment(""));
     ck_assert_str_eq(getenv("OTHER"), "spawner");
     ck_assert_str_eq(getenv("PMIX_RANK"), "0");
-    spawned_tell_process();
-    ck_assert_int_eq(spawned_process(path), getpid());
-    spawned_remove(path);
-    ck_assert_int_eq(spawned_process(path), 0);
-    ck_assert_int_ne(access(path, F_OK), 0);
+    ck_assert_str_eq(getenv(SPAWNED_END_VARIABLE), "the/key");
+    unlink(path);
+}
+END_TEST
+
+/* This process stands in for the daemon, since /proc shows the environment that it began with. */
+START_TEST(leaves_out_what_the_daemon_has)
+{
+    char path[] = "/tmp/onward-spawned.XXXXXX";
+    close(mkstemp(path));
+    ck_assert_ptr_nonnull(getenv("PATH"));
+    setenv("OF_A_WRAPPER", "spawner", 1);
+    ck_assert_int_eq(spawned_write(path, getpid(), "the/key", NULL), ONWARD_OK);
+    setenv(SPAWNED_VARIABLE, path, 1);
+    setenv("PATH", "of/another/host", 1);
+    unsetenv("OF_A_WRAPPER");
+    ck_assert(spawned_take_environment(""));
+    ck_assert_str_eq(getenv("PATH"), "of/another/host");
+    ck_assert_str_eq(getenv("OF_A_WRAPPER"), "spawner");
+    unlink(path);
 }
 END_TEST
 
@@ -39,6 +54,7 @@ int main(void)
     Suite *suite = suite_create("spawned");
     TCase *tests = tcase_create("environment");
     tcase_add_test(tests, hands_down);
+    tcase_add_test(tests, leaves_out_what_the_daemon_has);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }

@@ -1,6 +1,7 @@
 /* test_parts.c - roster, policy, place, restore and interval, each on its own. */
 #include <check.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/interval.h"
@@ -141,9 +142,9 @@ static const struct {
 } place_cases[] = {
     {"", 3, true, 3, ""},
     {"n0:4", 2, true, 2, "n0:2"},
-    {"n0:1,n1:3", 2, true, 2, "n1:2"},
-    {"n0:2,n1:2", 3, true, 2, "n0:2"},
-    {"n0:2,n1:3,n2:3", 9, true, 3, "n1:3"},
+    {"n0:1,n1:3", 2, true, 2, "n0:1,n1:1"},
+    {"n0:2,n1:2", 3, true, 3, "n0:2,n1:1"},
+    {"n0:2,n1:3,n2:3", 9, true, 8, "n0:2,n1:3,n2:3"},
     {"full:2,n1:2", 2, true, 2, "n1:2"},
     {"full:2", 1, true, 0, ""},
     {"full:3,n1:0", 4, true, 1, "full:1"},
@@ -154,34 +155,24 @@ static const struct {
     {"n0:99999", 1, false, 0, NULL},
 };
 
-static uint32_t two_on_full(const void *context, const char *name)
+static uint32_t two_on_full(const void *context, const char *name, uint32_t slots)
 {
     (void)context;
-    return strcmp(name, "full") == 0 ? 2 : 0;
+    return strcmp(name, "full") == 0 ? slots - 2 : slots;
 }
 
 START_TEST(free_slots_are_filled)
 {
-    struct placement place;
-    bool good =
-        place_choose(place_cases[_i].hosts, place_cases[_i].wanted, two_on_full, NULL, &place);
+    uint32_t count;
+    char *chosen = malloc(strlen(place_cases[_i].hosts) + 1);
+    bool good = place_choose(place_cases[_i].hosts, place_cases[_i].wanted, two_on_full, NULL,
+                             chosen, &count);
     ck_assert_int_eq(good, place_cases[_i].good);
-    if (!good)
-        return;
-    ck_assert_uint_eq(place.count, place_cases[_i].count);
-    ck_assert_str_eq(place.hosts, place_cases[_i].placed);
-}
-END_TEST
-
-START_TEST(placement_is_bounded)
-{
-    char hosts[2 * PLACE_TEXT_BYTES];
-    struct placement place;
-    memset(hosts, 'n', PLACE_TEXT_BYTES);
-    snprintf(hosts + PLACE_TEXT_BYTES, sizeof hosts - PLACE_TEXT_BYTES, ":9,n1:2");
-    ck_assert(place_choose(hosts, 4, two_on_full, NULL, &place));
-    ck_assert_str_eq(place.hosts, "n1:2"); /* a name that the text has no room for is passed over */
-    ck_assert_uint_eq(place.count, 2);
+    if (good) {
+        ck_assert_uint_eq(count, place_cases[_i].count);
+        ck_assert_str_eq(chosen, place_cases[_i].placed);
+    }
+    free(chosen);
 }
 END_TEST
 
@@ -477,7 +468,6 @@ int main(void)
     tcase_add_loop_test(cases, size_follows_the_policy, 0, sizeof(sizes) / sizeof(sizes[0]));
     tcase_add_test(cases, backoff_doubles_and_is_bounded);
     tcase_add_loop_test(cases, free_slots_are_filled, 0, sizeof place_cases / sizeof *place_cases);
-    tcase_add_test(cases, placement_is_bounded);
     tcase_add_loop_test(cases, changes_of_hosts_are_merged, 0, sizeof merges / sizeof *merges);
     tcase_add_test(cases, hosts_that_a_list_does_not_have_are_passed_over);
     tcase_add_test(cases, hosts_are_merged_by_any_name);

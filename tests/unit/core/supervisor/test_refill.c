@@ -60,13 +60,11 @@ START_TEST(what_was_asked_for_does_not_count)
 }
 END_TEST
 
-START_TEST(the_fewer_are_missing_the_longer)
+START_TEST(pays_by_the_setup_and_the_time_left)
 {
-    ck_assert(refill_wait_for_s(10, 4, 4) == 10);
-    ck_assert(refill_wait_for_s(10, 1, 4) == 10);
-    ck_assert(refill_wait_for_s(10, 1, 8) == 20);
-    ck_assert(refill_wait_for_s(20, 1, 100) == 500);
-    ck_assert(refill_wait_for_s(10, 1u << 31, 1u << 31) == 10);
+    ck_assert(!refill_pays(20, 0.25, 79, 0) && refill_pays(20, 0.25, 80, 0));
+    ck_assert(!refill_pays(20, 0.01, 1000, 0) && refill_pays(1, 0.01, 1000, 0));
+    ck_assert(!refill_pays(20, 0.25, 1000, 80) && refill_pays(20, 0.25, 1000, 81));
 }
 END_TEST
 
@@ -78,7 +76,7 @@ int main(void)
     tcase_add_test(tests, another_start_does_not);
     tcase_add_test(tests, a_long_calm_begins_anew);
     tcase_add_test(tests, what_was_asked_for_does_not_count);
-    tcase_add_test(tests, the_fewer_are_missing_the_longer);
+    tcase_add_test(tests, pays_by_the_setup_and_the_time_left);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }

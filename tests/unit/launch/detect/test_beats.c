@@ -335,10 +335,8 @@ START_TEST(gives_mpi_time_to_lose_a_silent_host)
     expect(BEATS_SILENT_HOST, 101, "b.cluster");
     ck_assert(beats_find(beats, now_s).again);
     beats_lost(beats, 2, "b", 101);
-    ck_assert(!beats_are_lost(beats, "b"));
+    ck_assert(beats_is_lost(beats, "b", 101) && !beats_is_lost(beats, "b", 102));
     beats_lost(beats, 3, "b", 102);
-    ck_assert(beats_are_lost(beats, "b"));
-    ck_assert(!beats_are_lost(beats, "c"));
     expect_nothing();
 }
 END_TEST

@@ -177,8 +177,10 @@ START_TEST(tells_many_hosts_apart)
     for (int i = 0; i <= EXITS_CHAINS; i++) {
         snprintf(notice.host, sizeof notice.host, "n%d", i);
         ck_assert_int_eq(exits_find(&exits, notice.host, 7) != NULL, i % 2);
-        ck_assert_int_ne(exits_awaits_host(&exits, notice.host), i % 2);
+        ck_assert_int_ne(exits_awaits(&exits, notice.host, 7), i % 2);
     }
+    exits_lose_host(&exits, "n2");
+    ck_assert(!exits_awaits(&exits, "n2", 7) && exits_awaits(&exits, "n4", 7));
     exits_begin(&exits, 3);
     ck_assert_ptr_null(exits_find(&exits, "n1", 7));
 }

@@ -1,0 +1,102 @@
+/* lost_hosts.c - see lost_hosts.h. */
+#include "launch/supervise/lost_hosts.h"
+
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "base/keeper_call.h"
+#include "launch/follow/event.h"
+
+/* The daemons and mpirun get so long to pass on the last output of the ranks. */
+static const double last_output_s = 1;
+
+/* Creates the entry if need be. */
+static json_t *members_of(struct lost_hosts *lost, long long incarnation)
+{
+    char key[24];
+    snprintf(key, sizeof key, "%lld", incarnation);
+    if (!lost->members)
+        lost->members = json_object();
+    if (!json_object_get(lost->members, key))
+        json_object_set_new(lost->members, key, json_object());
+    return json_object_get(lost->members, key);
+}
+
+/* The members of a standby mpirun tell their names before their incarnation begins. */
+void lost_hosts_begin(struct lost_hosts *lost)
+{
+    json_object_clear(members_of(lost, lost->task->incarnation - 1));
+    json_decref(lost->fenced);
+    *lost = (struct lost_hosts){.task = lost->task,
+                                .monitor = lost->monitor,
+                                .members = lost->members,
+                                .fenced = json_object()};
+}
+
+void lost_hosts_close(struct lost_hosts *lost)
+{
+    json_decref(lost->members);
+    json_decref(lost->fenced);
+}
+
+void lost_hosts_take_member(struct lost_hosts *lost, uint32_t host, const json_t *call)
+{
+    json_t *members = members_of(lost, event_number(call, "incarnation"));
+    const char *name = lost->task->places->list[host].host.name;
+    json_object_set_new(
+        members, name, json_sprintf("%s\n%s", event_text(members, name), event_text(call, "name")));
+}
+
+/* A host that is only cut off may still reach the run directory. The members hear first, because
+ * that write may have to wait for the lost host's locks. */
+void lost_hosts_declare(struct lost_hosts *lost, const struct place *place)
+{
+    char key[64];
+    struct error error;
+    struct task *task = lost->task;
+    const char *name = place->host.name, *own_name = *place->own_name ? place->own_name : name;
+    snprintf(key, sizeof key, LOST_HOST_KEY, (long long)task->incarnation, ++lost->count);
+    board_set(&task->board, key,
+              json_sprintf("%s%s", name, event_text(members_of(lost, task->incarnation), name)));
+    exits_lose_host(&lost->monitor->detector.exits, own_name);
+    json_object_set_new(lost->fenced, own_name, json_true());
+    if (rundir_fence_hosts(task->settings->rundir, lost->fenced, &error) != ONWARD_OK)
+        task_warn(task, error.text);
+}
+
+static json_t *list_slot_limits(const struct task *task)
+{
+    json_t *limits = json_object();
+    for (uint32_t i = 0; i < task->places->count; i++) {
+        const struct place *place = &task->places->list[i];
+        const struct supervised_host *host = task_host(task, place);
+        bool may_spawn =
+            host->standing == STANDING_LISTED && supervisor_hears(&task->supervisor, host);
+        if (!may_spawn || place->is_unhealthy)
+            json_object_set_new(limits, place->host.name,
+                                json_integer(may_spawn ? place->host.slots : 0));
+    }
+    return limits;
+}
+
+/* Until the first lineup, the end of an agent shows that its daemon could not start. */
+void lost_hosts_look(struct lost_hosts *lost)
+{
+    struct task *task = lost->task;
+    if (!lost->has_detached_agents && task->supervisor.policy.outlives_hosts &&
+        task->supervisor.run.progress.has_lineup) {
+        lost->has_detached_agents = true;
+        keepers_detach_agents(&task->keepers);
+    }
+    if (lost->slots_call.number != 0)
+        keepers_reply(&task->keepers, lost->slots_call, list_slot_limits(task));
+    lost->slots_call.number = 0;
+}
+
+bool lost_hosts_hold_mpirun(struct lost_hosts *lost, bool have_all_left)
+{
+    double now_s = clock_now_s();
+    lost->empty_s = !have_all_left ? 0 : lost->empty_s > 0 ? lost->empty_s : now_s;
+    return have_all_left && now_s > lost->empty_s + last_output_s &&
+           now_s > lost->monitor->timing.leaves_until_s;
+}
