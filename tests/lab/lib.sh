@@ -57,7 +57,7 @@ fail() {
 own_code_has_not_crashed() {
     grep -rhsiI --include='*.log' -A 9 'address not mapped' "$work" | awk -v build="$builddir/" '
         tolower($0) ~ /address not mapped/ { frames = 0 }
-        frames == 1 && index($0, build) && !/\/(pypi|openmpi|prrte)\// { print "FAIL: a crash in" $0; found = 1 }
+        frames == 1 && index($0, build) && !/\/(pypi|openmpi)\// { print "FAIL: a crash in" $0; found = 1 }
         frames || /libc\.so/ { frames++ }
         END { exit found }'
 }
@@ -105,14 +105,6 @@ start_lab() {
         grep -q 'in use' "$work/up.log" || break
     done
     fail "the lab does not start"
-}
-
-# need_prrte_5: skips unless mpirun can outlive a host. Comes before start_lab.
-need_prrte_5() {
-    ! mpirun --version | grep -q 'Open MPI) [6-9]' || return 0
-    export OMPI_PRTERUN="${OMPI_PRTERUN:-$builddir/prrte/bin/prterun}"
-    [ -x "$OMPI_PRTERUN" ] || { echo "$name: cannot run here: no PRRTE 5 (scripts/setup --prrte build/prrte)"; exit 77; }
-    LAB_SHARE=$LAB_SHARE:${OMPI_PRTERUN%/bin/*}
 }
 
 on() { "$lab" sh "$@"; } # HOST CMD...: at the console
@@ -248,6 +240,24 @@ relaunched() {
     [ "$workers" = "$3" ] || fail "incarnation $2 has $workers workers, expected $3"
     [ "$(opening "$1" "$2" | field source)" = local ] || fail "not from memory: $(opening "$1" "$2")"
     [ "$resumed" -ge "$known" ] || fail "step $known was complete, incarnation $2 went on from $resumed"
+}
+
+# survives TASK WORKERS SOURCE HOST...: since before_loss, the task has lost these hosts. The survivors go on in the same
+# mpirun, as so many workers, with the state from that source. From memory, no step is lost.
+survives() {
+    task=$1 workers=$2 source=$3
+    shift 3
+    for host in "$@"; do
+        await 90 is_logged "$task" lost ".host == \"$host\" and .step >= $known"
+    done
+    is_loss=".step >= $known and (.host | IN($(printf '"%s"\n' "$@" | paste -sd,)))"
+    is_next=$(logged "$task" lost "$is_loss" '".incarnation == \(.incarnation) and .epoch > \(.epoch)"' | tail -n 1)
+    await 90 is_logged "$task" epoch "$is_next"
+    opened=$(logged "$task" epoch "$is_next" | head -n 1)
+    resumed=$(echo "$opened" | field resume_step)
+    since "the survivors go on from step $resumed ($known was known): $opened"
+    [ "$(echo "$opened" | query '"\(.workers) \(.source)"')" = "$workers $source" ] || fail "expected $workers workers, from $source: $opened"
+    [ "$source" != memory ] || [ "$resumed" -ge "$known" ] || fail "step $known was complete, the survivors went on from $resumed"
 }
 
 hosts_lost() { # TASK INCARNATION: as it was said when it began

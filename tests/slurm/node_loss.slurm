@@ -14,8 +14,7 @@ END
 await_step 90 spare 100
 before_loss spare
 "$lab" kill n1
-relaunched spare 2 4
-[ "$(hosts_lost spare 2)" = n1 ] || fail "hosts lost: $(hosts_lost spare 2)"
+survives spare 4 memory n1
 lineup_steps spare
 since "Slurm says n1 is $(at_login sinfo -h -n n1 -o %T | head -n 1), job $job is $(record "$job" JobState)"
 release_end

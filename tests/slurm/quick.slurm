@@ -1,7 +1,7 @@
 #!/bin/sh
 # the shortest story of a job that tells most: Slurm sends it SIGTERM, and it goes back into the queue
 # with a checkpoint of its last step and goes on from there; then a node loses power, and it goes on at
-# once on the others, from the hosts' memory; it ends COMPLETED with the bits of a run without either
+# once on the others; it ends COMPLETED with the bits of a run without either
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
 export SLURM_SILENT_S=3000
@@ -20,10 +20,8 @@ await 60 goes_on_from quick "$stopped_at"
 
 lineup_steps quick
 before_loss quick
-incarnation=$(last_opening quick | field incarnation)
 "$lab" kill n2
-relaunched quick $((incarnation + 1)) 2
-[ "$(hosts_lost quick $((incarnation + 1)))" = n2 ] || fail "hosts lost: $(hosts_lost quick $((incarnation + 1)))"
+survives quick 2 memory n2
 
 mark_down n2
 release_end

@@ -22,12 +22,12 @@ survivors() { echo "$(program_on power n0) $(program_on power n1), keeper $(on n
 first=$(survivors)
 before_loss power
 "$lab" kill n2
-relaunched power 2 2
-await 60 has_lineup power 2 2
+survives power 2 memory n2
+await 60 has_lineup power 2 1
 [ "$(survivors)" = "$first" ] || fail "after the loss: $(survivors), expected $first"
 
 at_login onward submit --join power -N 1 -w n3 --ntasks-per-node=1 -o "$work/lent.log" >"$work/submit.log"
-await 150 has_lineup power 3 3
+await 150 has_lineup power 3 2
 [ "$(survivors)" = "$first" ] || fail "after the join: $(survivors), expected $first"
 rm "$work/slow"
 

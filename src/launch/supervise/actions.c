@@ -328,16 +328,22 @@ static void release(struct supervision *s, struct place *place, bool is_confirme
 /* A host that is left out for its dead links has had the line of its quarantine. */
 static void go_on_without(struct supervision *s, const struct place *place)
 {
-    if (s->task.supervisor.policy.outlives_hosts)
+    const struct user_message *message = MESSAGE(HOST_LEFT_OUT, "%.80s", place->host.name);
+    bool is_of_members = s->task.supervisor.policy.outlives_hosts;
+    if (is_of_members)
         lost_hosts_declare(&s->lost_hosts, place);
-    s->cause.lost_host[0] = '\0'; /* The host explains no later end of this mpirun. */
+    bool was_last = is_of_members && s->cause.lost_host[0] && monitor_have_all_left(&s->monitor);
+    if (was_last)
+        task_tell_outcome(&s->task, OUTCOME_HOST_LOST);
+    else if (is_of_members)
+        s->cause.lost_host[0] = '\0'; /* The host explains no later end of this mpirun. */
     if (place->is_unhealthy)
         return;
-    const struct user_message *message = MESSAGE(HOST_LEFT_OUT, "%.80s", place->host.name);
     s->task.result->hosts_lost++;
-    task_warn_message(&s->task, message);
     task_notify(&s->task, "host-lost", message->text, place->host.name, s->task.watch.status.step);
-    if (s->task.supervisor.policy.outlives_hosts)
+    if (!was_last)
+        task_warn_message(&s->task, message);
+    if (is_of_members)
         health_note_lost_host(&s->health, place->host.name, NULL);
 }
 

@@ -93,8 +93,9 @@ void lost_hosts_look(struct lost_hosts *lost)
     lost->slots_call.number = 0;
 }
 
-bool lost_hosts_hold_mpirun(struct lost_hosts *lost, bool have_all_left)
+bool lost_hosts_hold_mpirun(struct lost_hosts *lost)
 {
+    bool have_all_left = lost->count > 0 && monitor_have_all_left(lost->monitor);
     double now_s = clock_now_s();
     lost->empty_s = !have_all_left ? 0 : lost->empty_s > 0 ? lost->empty_s : now_s;
     return have_all_left && now_s > lost->empty_s + last_output_s &&

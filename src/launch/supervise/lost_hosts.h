@@ -30,6 +30,6 @@ void lost_hosts_declare(struct lost_hosts *lost, const struct place *place);
 /* Call this in each turn of a running task, once its events have been read. */
 void lost_hosts_look(struct lost_hosts *lost);
 /* Returns whether mpirun counts as ended, because it waits only for the ranks of lost hosts. */
-bool lost_hosts_hold_mpirun(struct lost_hosts *lost, bool have_all_left);
+bool lost_hosts_hold_mpirun(struct lost_hosts *lost);
 
 #endif

@@ -86,6 +86,15 @@ static void excuse_steps(struct monitor *monitor)
         monitor->task->watch.changed_s = clock_now_s();
 }
 
+bool monitor_have_all_left(struct monitor *monitor)
+{
+    char who[160];
+    const struct exits *exits = &monitor->detector.exits;
+    detector_listen(&monitor->detector);
+    return exits->count >= monitor->mpirun->rank_count &&
+           !exits_name_running(exits, who, sizeof who);
+}
+
 bool monitor_has_opened(const struct monitor *monitor)
 {
     return monitor->task->watch.seen || beats_telling(monitor->detector.beats).when_s > 0;

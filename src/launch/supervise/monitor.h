@@ -79,6 +79,8 @@ void monitor_note_activity(struct monitor *monitor, enum activity activity);
 void monitor_look_for_work(struct monitor *monitor, bool is_anew);
 void monitor_tell_hang(struct monitor *monitor, double limit_s, bool restarts);
 
+/* Returns true if every rank has reported its exit, or was lost with its host. */
+bool monitor_have_all_left(struct monitor *monitor);
 /* Returns true if the status or the heartbeats show that the program has opened its task. */
 bool monitor_has_opened(const struct monitor *monitor);
 /* Returns true if the controller has been silent for longer than its limit. */

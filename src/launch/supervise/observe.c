@@ -389,14 +389,6 @@ static void show_status(struct supervision *s)
         s->task.settings->viewer->status(s->task.settings->viewer->context, &s->task.watch.status);
 }
 
-static bool have_all_left(struct supervision *s)
-{
-    char who[160];
-    const struct exits *exits = &s->monitor.detector.exits;
-    detector_listen(&s->monitor.detector);
-    return exits->count >= s->mpirun.rank_count && !exits_name_running(exits, who, sizeof who);
-}
-
 static void tell_progress(struct supervision *s)
 {
     const struct run_status *status = &s->task.watch.status;
@@ -408,7 +400,8 @@ static void tell_progress(struct supervision *s)
         .is_too_few = status->exit_code == EXIT_TOO_FEW,
         .is_resumable = status->exit_code == EXIT_RESUMABLE,
         .is_writing = status->in_flight.shared.bytes > 0,
-        .have_all_left = s->task.supervisor.state == TASK_SETTLING && have_all_left(s),
+        .have_all_left =
+            s->task.supervisor.state == TASK_SETTLING && monitor_have_all_left(&s->monitor),
         .members = status->workers + status->spares + status->vacant + status->slow.removed,
         .workers = status->workers,
         .keeps_shards = status->keeps_shards,
@@ -468,9 +461,7 @@ static void look_for_failure(struct supervision *s, bool is_gone, bool lingers)
 
 static void look_at_incarnation(struct supervision *s)
 {
-    bool is_gone =
-        s->mpirun.child.ended ||
-        (s->lost_hosts.count > 0 && lost_hosts_hold_mpirun(&s->lost_hosts, have_all_left(s)));
+    bool is_gone = s->mpirun.child.ended || lost_hosts_hold_mpirun(&s->lost_hosts);
     if (s->task.supervisor.state == TASK_SETTLING) {
         observe_files(s);
     } else {

@@ -67,7 +67,9 @@ static void open_supervisor(struct supervision *s)
         .by_batch = batch_reaches(s->task.places->agent),
         .grows = settings->job.nodes.most > 0,
         .has_lease = s->leadership.lease.term > 0,
-        .outlives_hosts = command_outlives_hosts(&settings->allotment->command)};
+        /* A gang's ranks all start again after any loss. */
+        .outlives_hosts =
+            command_outlives_hosts(&settings->allotment->command) && !settings->waits_for_members};
     supervisor_init(&s->task.supervisor, &policy, now_s);
     task_tell(&s->task, (struct supervisor_event){.type = SUPERVISOR_WANT,
                                                   .count = settings->allotment->member_count});

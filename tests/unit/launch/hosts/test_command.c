@@ -25,7 +25,7 @@ static void build(const struct command_settings *settings, char *text, size_t te
 #define COMMON                                                                                     \
     "--with-ft ulfm --mca pml ob1 --mca coll ^han,hcoll,cuda,accelerator,portals4,ucc --mca "      \
     "async_mpi_finalize 1 "                                                                        \
-    "--prtemca state_base_recoverable 1 --bind-to none "                                           \
+    "--prtemca state_base_recoverable 1 --prtemca state_base_notify_errors 1 --bind-to none "      \
     "--map-by :OVERSUBSCRIBE --mca btl_tcp_if_include lo"
 
 #define UNIQUE "--mca shmem_mmap_relocate_backing_file -1 "
@@ -133,7 +133,7 @@ START_TEST(builds_the_command_over_hosts)
         text, "/m -n 5 --with-ft ulfm --mca pml ob1 --mca coll "
               "^han,hcoll,cuda,accelerator,portals4,ucc --mca "
               "async_mpi_finalize 1 "
-              "--prtemca state_base_recoverable 1 "
+              "--prtemca state_base_recoverable 1 --prtemca state_base_notify_errors 1 "
               "--bind-to none --host n0:4,n1:1 --map-by slot:OVERSUBSCRIBE --mca "
               "btl_tcp_if_include 10.1.0.0/24 --mca mpi_add_procs_cutoff 1000000 --prtemca plm ssh "
               "--prtemca plm_ssh_agent ssh -q "
