@@ -38,7 +38,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/kept.md \
 	doc/developers/blame.md \
 	doc/developers/channel.md doc/developers/channel.svg \
-	doc/developers/links.md \
+	doc/developers/links.md doc/developers/lost-hosts.md \
 	doc/developers/loss.svg \
 	doc/developers/messages.md \
 	doc/developers/open-mpi.md \

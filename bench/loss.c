@@ -3,6 +3,8 @@
  *
  *     mpirun --with-ft ulfm -n W+1 bench-loss [COUNT]    prints "loss SECONDS" for each of COUNT
  * losses
+ *     mpirun --with-ft ulfm -n W+1 bench-loss stay       prints that for each loss that others
+ * cause
  *
  * Rank 0 stands apart as a controller would (its part of the split is its own). Time runs on the
  * first worker, from the end of the last allreduce that succeeded to the begin of the next, as
@@ -10,12 +12,13 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "bench.h"
 #include "mpi/ulfm.h"
 
-enum { STEPS = 40, LENGTH = 1000 };
+enum { STEPS = 40, LENGTH = 1000, STAY_PAUSE_US = 5000 };
 
 static float data[LENGTH], total[LENGTH];
 
@@ -59,6 +62,25 @@ static double stand_apart(MPI_Comm *control, MPI_Comm *team)
     return recover(control, team, 0);
 }
 
+/* Each rank has a connection to every other, whose end shows a crashed host without mpirun. */
+static void stay(MPI_Comm control, MPI_Comm team, int rank, int size)
+{
+    char *bytes = calloc(2, (size_t)size);
+    MPI_Alltoall(bytes, 1, MPI_CHAR, bytes + size, 1, MPI_CHAR, control);
+    free(bytes);
+    for (double loss_s = 0; loss_s >= 0;) {
+        double last_s = bench_now_s();
+        if (rank == 1) {
+            printf("loss %.6f\n", loss_s);
+            fflush(stdout);
+        }
+        while (rank > 0 && usleep(STAY_PAUSE_US) == 0 &&
+               MPI_Allreduce(data, total, LENGTH, MPI_FLOAT, MPI_SUM, team) == MPI_SUCCESS)
+            last_s = bench_now_s();
+        loss_s = rank == 0 ? stand_apart(&control, &team) : recover(&control, &team, last_s);
+    }
+}
+
 int main(int argc, char **argv)
 {
     int rank, size, count = argc > 1 ? atoi(argv[1]) : 1;
@@ -70,6 +92,8 @@ int main(int argc, char **argv)
     MPI_Comm_set_errhandler(MPI_COMM_WORLD, MPI_ERRORS_RETURN);
     MPI_Comm_dup(MPI_COMM_WORLD, &control);
     MPI_Comm_split(control, rank == 0 ? MPI_UNDEFINED : 0, rank, &team);
+    if (argc > 1 && !strcmp(argv[1], "stay"))
+        stay(control, team, rank, size);
     for (int victim = size - 1; victim >= size - count; victim--) {
         double loss_s =
             rank == 0 ? stand_apart(&control, &team) : work(&control, &team, rank == victim);

@@ -17,6 +17,8 @@
 /* The board's key for each host that an mpirun has lost: the incarnation, and a number from 1. The
  * value has the host's listed name, and then a line "PMIX_RANK PMIX_NAMESPACE" for each member. */
 #define LOST_HOST_KEY "lost/%lld/%u"
+/* The board's key that says that an incarnation will spawn no more. */
+#define SPAWNS_OVER_KEY "spawns-over/%lld"
 
 enum { KEEPER_CALL_BYTES = 1 << 17 }; /* the limit of a request, and of an answer */
 

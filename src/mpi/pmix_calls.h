@@ -14,7 +14,7 @@ void pmix_declare_dead(const char *job, uint32_t rank);
  * leaves it out in MPI_Init by itself.
  *
  * That call only fetches addresses ahead of time, which MPI otherwise looks up as it needs them.
- * Between two hosts, PRRTE 3 corrupts its memory in that call, and later spawns fail. */
+ * Under PRRTE 3, one such call between two hosts makes later spawns fail. */
 void pmix_skip_connect(bool skips);
 
 #endif

@@ -11,7 +11,8 @@ for longer than --limit seconds; and afterwards nothing of it may be left: no pr
 the directories for temporary files and for copies of the state, which the soak makes for it.
 
 With --hosts the tasks run over so many hosts, which the soak makes with tests/lab (as root); each has
-such directories of its own. Exit status 0: all is well.
+such directories of its own. Hosts then also crash or lose power, and boot again. A third of the faults
+come right behind another, in its change of the lineup or in its spawn. Exit status 0: all is well.
 """
 import argparse
 import json
@@ -31,6 +32,7 @@ RESUMABLE = (69, 75)  # exit statuses after which `onward resume' goes on
 OF_COMMANDS = ("sh", "sleep")  # of a farm: one that is killed has failed, and is told as that
 MOST_RESUMES = 20
 POLL_S = 0.02
+HOST_SHARE = 0.3  # of the faults
 
 
 class Fault(Exception):
@@ -182,6 +184,7 @@ class Soak:
                             "OMPI_MCA_rmaps_base_oversubscribe": "1",
                             "PRTE_MCA_rmaps_default_mapping_policy": ":oversubscribe"}
         self.kills, self.killed, self.longest_s = 0, {}, 0.0
+        self.down, self.boot_s = None, 0.0
         self.hosts = [f"n{i}" for i in range(self.host_count)]
         if self.hosts:
             self.start_hosts()
@@ -192,8 +195,9 @@ class Soak:
         lab = {"LAB_NAME": "onwsoak", "LAB_SUBNET": "10.79.1", "LAB_SHARE": f"{SOURCE}:{self.build}",
                "LAB_LIFE_S": "100000"}
         self.environment.update(lab)
-        subprocess.run([LAB, "down"], env={**os.environ, **lab}, check=False)
-        subprocess.run([LAB, "up", str(self.host_count)], env={**os.environ, **lab}, check=True)
+        self.lab_environment = {**os.environ, **lab}  # without the mark by which victims are found
+        subprocess.run([LAB, "down"], env=self.lab_environment, check=False)
+        subprocess.run([LAB, "up", str(self.host_count)], env=self.lab_environment, check=True)
 
     def files_left(self):
         """Of a task that is over: in the directories that the soak made, or on each host."""
@@ -226,13 +230,33 @@ class Soak:
         kinds = {kind: pids for kind, pids in self.victims().items() if kind not in OF_COMMANDS}
         if not kinds:
             return None
+        if self.hosts and self.random.random() < HOST_SHARE:
+            return self.lose_host()
         kind = self.random.choice(sorted(kinds))
         pid = self.random.choice(sorted(kinds[kind]))
         if not kill(pid):
             return None
+        self.count(kind)
+        return f"{kind} ({pid})"
+
+    def count(self, kind):
         self.kills += 1
         self.killed[kind] = self.killed.get(kind, 0) + 1
-        return f"{kind} ({pid})"
+
+    def lose_host(self):
+        """At most one host is down at a time, so the task always has room for its workers."""
+        if self.down:
+            return None
+        how, host = self.random.choice(("crash", "kill")), self.random.choice(self.hosts)
+        subprocess.run([LAB, how, host], env=self.lab_environment, check=True)
+        self.down, self.boot_s = host, time.monotonic() + self.random.uniform(0, 5)
+        self.count(f"host ({how})")
+        return f"host {host} ({how})"
+
+    def boot(self):
+        if self.down:
+            subprocess.run([LAB, "boot", self.down], env=self.lab_environment, check=True)
+        self.down = None
 
     def note(self, task, text):
         with open(task.log, "a", encoding="utf-8") as log:
@@ -248,12 +272,15 @@ class Soak:
             time.sleep(POLL_S)
             if task.look():
                 in_a_row = 0
+            if time.monotonic() >= self.boot_s:
+                self.boot()
             if time.monotonic() >= due_s and done < most and in_a_row < 2:
                 victim = self.kill_one()
                 if victim:
                     self.note(task, f"killed {victim} at step {task.step}")
                     done, in_a_row = done + 1, in_a_row + 1
-                due_s = time.monotonic() + self.random.expovariate(1 / 1.2)
+                due_s = time.monotonic() + self.random.expovariate(1 / self.random.choice((0.2, 1.7, 1.7)))
+        self.boot()
         self.longest_s = max(self.longest_s, task.longest_s)
 
     def state_of(self, task):

@@ -165,7 +165,7 @@ static bool is_host_of(const struct run_members *members, const char *host)
     return false;
 }
 
-/* A drained host has no members if mpirun was restarted without it. */
+/* A host has no members if mpirun has lost it, or was restarted without it. */
 static bool is_drained_of(const struct run_members *members, const char *host)
 {
     size_t i;

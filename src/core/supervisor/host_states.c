@@ -164,10 +164,12 @@ void host_states_run_programs(struct supervisor *s, bool next)
     }
 }
 
+/* A host that has lost its daemon may be back before the status shows that members are missing. */
 void host_states_end_unused_programs(struct supervisor *s)
 {
     for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
-        if (!supervisor_host_answers(host) || host->programs <= host->share)
+        if (!supervisor_host_answers(host) || host->programs <= host->share ||
+            host->state == HOST_SWEEPING || s->now_s - host->since_s < s->policy.detect_s)
             continue;
         host->programs = host->share;
         order(s, DO_PROGRAMS, host, host->share, false);

@@ -58,6 +58,11 @@ struct program {
     struct rank_setup setup;
 };
 
+static bool is_relay(const struct program *program)
+{
+    return ends_with(program->arguments[0], "/" RELAY_PROGRAM);
+}
+
 /* ---- the inner process ------------------------------------------------------------------------
  */
 
@@ -155,7 +160,7 @@ static void keep(struct program *program, int orders, pid_t daemon)
     if (signals < 0 || (!program->is_elastic && child_adopt_orphans(&error) != ONWARD_OK))
         _exit(NOT_STARTED);
     /* The keeper sets a resident program up, and its relay needs nothing. */
-    if (!ends_with(program->arguments[0], "/" RELAY_PROGRAM)) {
+    if (!is_relay(program)) {
         rank_setup_begin(&program->setup, program->report.notice->rank, program->is_elastic,
                          daemon);
         rank_setup_take_first_versions(program->file ? program->file : program->arguments);
@@ -200,6 +205,24 @@ static void tell_spawner(void)
         keeper_call_announce(NULL, key, "ended");
 }
 
+/* A daemon forgets a job once all its own ranks of that job have ended. A process that is spawned
+ * there later then waits for ever for the addresses of that job's other ranks. The daemon reports a
+ * death at once, but counts a rank as ended only when its output is closed. So a child keeps the
+ * output open for as long as there may be spawns. mpirun itself keeps a job until all ranks end. */
+static void hold_output_open(const struct program *program, pid_t daemon, int daemon_fd)
+{
+    char key[48];
+    const char *incarnation = getenv("ONWARD_INCARNATION");
+    if (!program->is_elastic || is_relay(program) || !incarnation || !keeper_call_is_possible() ||
+        !process_is_called(daemon, "prted") || fork() != 0)
+        return;
+    snprintf(key, sizeof key, SPAWNS_OVER_KEY, strtoll(incarnation, NULL, 10));
+    struct pollfd fds[] = {{keeper_call_expect(NULL, key), POLLIN, 0}, {daemon_fd, POLLIN, 0}};
+    while (fds[0].fd >= 0 && poll(fds, 2, LOOK_MS) <= 0 && kill(daemon, 0) == 0)
+        continue;
+    _exit(0);
+}
+
 /* Exits when the program ends. Also exits when mpirun's daemon is gone, which kills the program. */
 static void watch(struct program *program, struct child *inner, pid_t daemon)
 {
@@ -217,6 +240,7 @@ static void watch(struct program *program, struct child *inner, pid_t daemon)
     if (!program->report.notice->ended) /* the inner process was killed, and the program with it */
         rank_report_ended(&program->report, inner->status);
     tell_spawner();
+    hold_output_open(program, daemon, parent);
     child_exit_as(inner->status);
 }
 

@@ -2,6 +2,7 @@
 #include "launch/supervise/lost_hosts.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "base/keeper_call.h"
@@ -79,6 +80,19 @@ static json_t *list_slot_limits(const struct task *task)
     return limits;
 }
 
+/* mpirun cannot end before this, because the ranks that have ended keep their output open. */
+static void end_spawns(struct lost_hosts *lost)
+{
+    char key[48];
+    struct task *task = lost->task;
+    bool has_ended = task->watch.seen && strcmp(task->watch.status.state, "running") != 0;
+    if (lost->are_spawns_over || !(has_ended || monitor_have_all_left(lost->monitor)))
+        return;
+    lost->are_spawns_over = true;
+    snprintf(key, sizeof key, SPAWNS_OVER_KEY, (long long)task->incarnation);
+    board_set(&task->board, key, json_string("over"));
+}
+
 /* Until the first lineup, the end of an agent shows that its daemon could not start. */
 void lost_hosts_look(struct lost_hosts *lost)
 {
@@ -91,6 +105,7 @@ void lost_hosts_look(struct lost_hosts *lost)
     if (lost->slots_call.number != 0)
         keepers_reply(&task->keepers, lost->slots_call, list_slot_limits(task));
     lost->slots_call.number = 0;
+    end_spawns(lost);
 }
 
 bool lost_hosts_hold_mpirun(struct lost_hosts *lost)

@@ -13,7 +13,7 @@ struct lost_hosts {
     json_t *members; /* {INCARNATION: {HOST: LINES}}, with the lines of LOST_HOST_KEY */
     json_t *fenced;  /* {HOST: true} for the lost hosts, by their own names */
     uint32_t count;  /* of the hosts that the running mpirun has lost */
-    bool has_detached_agents;
+    bool has_detached_agents, are_spawns_over;
     struct keepers_call slots_call; /* the controller's question where it may spawn */
     double empty_s;                 /* since when no rank is left; 0: there is one */
 };

@@ -117,6 +117,7 @@ void control_drop_lost_hosts(struct onward *ow)
     if (!listed)
         return;
     ow->control->dropped_host_count = lost_count;
+    ow->control->members.is_unwritten = true; /* it names the absent hosts */
     for (const char *rest = listed; place_next_host(&rest, name, &slots);) {
         snprintf(change, sizeof change, "%s:0", name);
         if (lost_hosts_include(ow->lost_hosts, name))
@@ -141,12 +142,6 @@ int control_load_hosts(struct onward *ow)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory for the hosts");
     replace_hosts(ow, hosts);
     return ONWARD_OK;
-}
-
-static const char *drained_hosts(void)
-{
-    const char *hosts = getenv("ONWARD_DRAINED_HOSTS");
-    return hosts ? hosts : "";
 }
 
 /* Maps each listed name to the name that the host calls itself. The short name (place_key) is
@@ -191,23 +186,48 @@ const char *control_seat_host(const struct onward *ow, const char *name)
     return similar;
 }
 
-bool control_is_drained(const struct onward *ow, const char *name, uint32_t *slots)
+/* The lists that the launcher exported when it started this mpirun. */
+struct absent_hosts {
+    const char *drained, *listed;
+};
+
+static struct absent_hosts first_absent(void)
+{
+    const char *drained = getenv("ONWARD_DRAINED_HOSTS"), *listed = getenv("ONWARD_HOSTS");
+    return (struct absent_hosts){drained ? drained : "", listed ? listed : ""};
+}
+
+static bool next_absent(const struct onward *ow, struct absent_hosts *rest,
+                        char name[PLACE_NAME_BYTES], uint32_t *slots)
+{
+    if (place_next_host(&rest->drained, name, slots))
+        return true;
+    uint32_t desired = controller_desired_count(ow->control->core);
+    uint32_t usable = control_known_slot_count(ow, "");
+    uint32_t lacking = desired > usable ? desired - usable : 0;
+    while (place_next_host(&rest->listed, name, slots))
+        if (lost_hosts_include(ow->lost_hosts, name)) {
+            *slots = *slots < lacking ? *slots : lacking;
+            return true;
+        }
+    return false;
+}
+
+bool control_is_absent(const struct onward *ow, const char *name, uint32_t *slots)
 {
     char listed[PLACE_NAME_BYTES];
-    const char *hosts = drained_hosts();
-    while (place_next_host(&hosts, listed, slots))
+    for (struct absent_hosts rest = first_absent(); next_absent(ow, &rest, listed, slots);)
         if (place_same_host(own_name(ow, listed), own_name(ow, name)))
             return true;
     return false;
 }
 
-json_t *control_drained_hosts(void)
+json_t *control_absent_hosts(const struct onward *ow)
 {
     char name[PLACE_NAME_BYTES];
     uint32_t slots;
-    const char *hosts = drained_hosts();
     json_t *root = json_array();
-    while (place_next_host(&hosts, name, &slots))
+    for (struct absent_hosts rest = first_absent(); next_absent(ow, &rest, name, &slots);)
         json_array_append_new(root, json_string(name));
     return root;
 }

@@ -19,12 +19,12 @@ json_t *control_index_hosts(void);
  * means the controller's host. So does any name if the task was started on a single host. */
 const char *control_listed_host(const struct onward *ow, const char *name);
 
-/* Returns whether mpirun was started without this host because it is drained. If so, *slots is the
- * number of members that the host would add. */
-bool control_is_drained(const struct onward *ow, const char *name, uint32_t *slots);
+/* Returns whether this mpirun has lost the host, or was started without it because it is drained.
+ * If so, *slots is the number of members that the host would add. */
+bool control_is_absent(const struct onward *ow, const char *name, uint32_t *slots);
 
-/* Returns the names of the drained hosts that mpirun was started without. */
-json_t *control_drained_hosts(void);
+/* Returns the names of all such hosts. */
+json_t *control_absent_hosts(const struct onward *ow);
 
 /* Returns {NAME: OWN} for each host whose listed name differs from its own name. */
 json_t *control_host_names(void);

@@ -280,7 +280,7 @@ static void write_members(struct onward *ow)
     if (!members.list)
         return;
     members.host_names = control_host_names();
-    members.drained_hosts = control_drained_hosts();
+    members.drained_hosts = control_absent_hosts(ow);
     for (uint32_t i = 0; i < ow->seats.count; i++) {
         const struct seat *seat = &ow->seats.list[i];
         struct run_member *one = &members.list[members.count++];

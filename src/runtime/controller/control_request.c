@@ -184,15 +184,14 @@ static bool answer_hosts(struct onward *ow, struct run_request *request)
     return true;
 }
 
-/* Answers a drain or undrain of a drained host that mpirun was started without. Returns false for
- * any other request. After an undrain, the launcher probes the host and relaunches to include
- * it. */
-static bool answer_drained_host(struct onward *ow, struct run_request *request)
+/* Answers a drain or undrain of a host that this mpirun lacks. Returns false for any other request.
+ * After an undrain, the launcher probes the host and relaunches to include it. */
+static bool answer_absent_host(struct onward *ow, struct run_request *request)
 {
     uint32_t slots;
     uint8_t type = type_of(request->request);
     if ((type != REQUEST_DRAIN && type != REQUEST_UNDRAIN) || request->member ||
-        control_seat_host(ow, request->host) || !control_is_drained(ow, request->host, &slots))
+        control_seat_host(ow, request->host) || !control_is_absent(ow, request->host, &slots))
         return false;
     bool ends = controller_is_stopping(ow->control->core);
     bool changes = type == REQUEST_UNDRAIN && slots > 0;
@@ -216,7 +215,7 @@ static void answer(struct onward *ow, struct run_request *request)
         control_move_end(ow, request->end_time_s);
         return;
     }
-    if (answer_hosts(ow, request) || answer_drained_host(ow, request))
+    if (answer_hosts(ow, request) || answer_absent_host(ow, request))
         return;
     const char *host = control_seat_host(ow, request->host);
     struct controller_event event = {.type = EVENT_REQUEST,

@@ -95,12 +95,14 @@ bool lease_renew(const char *run, struct lease *lease)
     return write_term(run, lease, 0);
 }
 
-/* An orphan that cannot write is not counted, and could not lead either. */
+/* An orphan that cannot write is not counted, and could not lead either. O_TRUNC makes this a write
+ * even if the file exists. The orphan then hangs on a frozen file system, as the launcher does, and
+ * does not take the lease's standstill for a death. */
 void lease_show_orphan(const char *run, const char *name)
 {
     char path[PATH_BYTES], entry[96];
     snprintf(entry, sizeof entry, "orphans/%.80s", name);
-    int fd = open(locate(run, entry, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    int fd = open(locate(run, entry, path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (fd >= 0)
         close(fd);
 }

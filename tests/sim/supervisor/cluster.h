@@ -76,7 +76,10 @@ struct mpirun {
     bool was_hit;         /* A fault has touched one of its hosts. */
     bool met_outage;      /* The program has failed, because its files or services were away. */
     bool owes_stop;       /* A stop had been asked for when the supervisor gave this mpirun up. */
+    bool is_unannounced[MOST_HOSTS]; /* The host is lost, and the members wait for that news. */
     uint32_t spawn_count;
+    uint32_t newcomers[MOST_HOSTS]; /* of the spawn that is under way */
+    double spawned_s;               /* when they are ready; 0: there are none */
     int64_t step, order_step, commit_step;
     struct controller_action opening, end;
     struct aftermath aftermath;
@@ -168,6 +171,7 @@ void machine_set_standing(struct cluster *c, uint32_t host, enum host_standing s
 void machine_withdraw(struct cluster *c, uint32_t host);
 void machine_fall_ill(struct cluster *c, uint32_t host, enum health health, double heals_s);
 void machine_kill_keeper(struct cluster *c, uint32_t host);
+void machine_lose_daemon(struct cluster *c, uint32_t host);
 void machine_order(struct cluster *c, uint32_t host, enum order order);
 void machine_unlink(struct cluster *c, uint32_t host);
 void machine_run_programs(struct cluster *c, uint32_t host, uint32_t count);

@@ -440,6 +440,8 @@ void judge_action(struct cluster *c, const struct supervisor_action *action)
         break;
     case DO_GO_ON_WITHOUT:
         require(c, c->policy.outlives_hosts, "mpirun cannot go on without a host");
+        require(c, c->run.is_unannounced[action->host] || !mpirun_is_alive(&c->run),
+                "living members are declared dead");
         break;
     case DO_TELL_WAITING:
         c->history.waits_s = c->now_s;

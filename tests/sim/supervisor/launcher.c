@@ -138,6 +138,9 @@ static void carry_out(struct cluster *c, const struct supervisor_action *action)
     case DO_RELEASE:
         machine_unlink(c, action->host);
         break;
+    case DO_GO_ON_WITHOUT:
+        c->run.is_unannounced[action->host] = false;
+        break;
     case DO_PROGRAMS:
         machine_run_programs(c, action->host, action->count);
         break;

@@ -72,6 +72,17 @@ void machine_kill_keeper(struct cluster *c, uint32_t host)
     machine->closes_s = draw_time(c, 0, 0.2);
 }
 
+/* The guard in mpirun reports the broken connection. */
+void machine_lose_daemon(struct cluster *c, uint32_t host)
+{
+    if (!mpirun_is_alive(&c->run) || c->run.shares[host] == 0)
+        return;
+    tell(c, "! the daemon of host %u dies", host);
+    note_fault(c, host);
+    mpirun_lose_host(c, host);
+    pass(c, SUPERVISOR_DAEMON_LOST, host, false);
+}
+
 void machine_fall_ill(struct cluster *c, uint32_t host, enum health health, double heals_s)
 {
     static const char *const names[] = {"good", "down", "silent", "unfit", "flaky", "unknown"};

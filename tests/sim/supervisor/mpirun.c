@@ -76,7 +76,7 @@ void mpirun_lose_host(struct cluster *c, uint32_t host)
     for (uint32_t i = 0; i < run->member_count; i++)
         run->members[i].is_alive &= run->members[i].host != host;
     run->shares[host] = 0;
-    run->wants_change = true;
+    run->wants_change = run->is_unannounced[host] = true;
 }
 
 void mpirun_lose_member(struct cluster *c, bool only_program)
@@ -141,6 +141,14 @@ static void feed(struct cluster *c, struct controller_event event)
     }
 }
 
+/* The controller asks the launcher, which may not know yet that a host is dead. */
+static uint32_t count_free_slots(const struct cluster *c, uint32_t host)
+{
+    const struct supervised_host *known = &c->supervisor->hosts[host];
+    bool may_spawn = known->standing == STANDING_LISTED && supervisor_hears(c->supervisor, known);
+    return may_spawn ? known->share - mpirun_count_on_host(&c->run, host) : 0;
+}
+
 bool mpirun_takes_requests(const struct cluster *c)
 {
     const struct mpirun *run = &c->run;
@@ -152,9 +160,9 @@ bool mpirun_request(struct cluster *c, enum request_type type, uint32_t host, ui
 {
     struct controller_event event = {
         .type = EVENT_REQUEST, .request = (uint8_t)type, .host = host + 1, .count = count};
+    for (uint32_t other = 0; type == REQUEST_DRAIN && other < c->machine_count; other++)
+        event.count += other != host && c->task.can_spawn ? count_free_slots(c, other) : 0;
     enum request_verdict verdict = controller_judge_request(c->run.core, &event);
-    /* A drain lowers the size that the controller spawns for. */
-    c->run.is_barred |= verdict == REQUEST_FITS && type == REQUEST_DRAIN;
     if (verdict == REQUEST_FITS)
         feed(c, event);
     return verdict == REQUEST_FITS || verdict == REQUEST_ALREADY || verdict == REQUEST_NOBODY;
@@ -269,28 +277,37 @@ static void change_lineup(struct cluster *c)
     feed(c, (struct controller_event){.type = EVENT_OPENED, .epoch = run->opening.epoch});
 }
 
-/* MPI spawns only on the controller's host. */
-static uint32_t count_free_slots(const struct cluster *c)
-{
-    const struct mpirun *run = &c->run;
-    uint32_t host = run->controller_host;
-    bool may_spawn = c->task.can_spawn && c->machines[host].standing == STANDING_LISTED &&
-                     run->member_count + MOST_SLOTS <= MOST_MEMBERS;
-    return may_spawn ? run->shares[host] - mpirun_count_on_host(run, host) : 0;
-}
-
 static void spawn(struct cluster *c)
 {
     struct mpirun *run = &c->run;
-    uint32_t free_slots = count_free_slots(c);
-    uint32_t count = run->spawn_count < free_slots ? run->spawn_count : free_slots;
-    run->is_barred |= count < run->spawn_count;
+    for (uint32_t host = 0; host < c->machine_count; host++) {
+        uint32_t free_slots = count_free_slots(c, host);
+        run->newcomers[host] = run->spawn_count < free_slots ? run->spawn_count : free_slots;
+        run->spawn_count -= run->newcomers[host];
+    }
     run->spawn_count = 0;
-    for (uint32_t i = 0; i < count; i++)
-        add_member(run, run->controller_host);
+    run->spawned_s = draw_time(c, 0, 2);
+}
+
+/* The newcomers come together or not at all. */
+static void end_spawn(struct cluster *c)
+{
+    struct mpirun *run = &c->run;
+    uint32_t count = 0;
+    bool are_alive = true;
+    for (uint32_t host = 0; host < c->machine_count; host++) {
+        count += run->newcomers[host];
+        are_alive &= run->newcomers[host] == 0 || run->shares[host] > 0;
+    }
+    run->is_barred |= run->member_count + count > MOST_MEMBERS;
     if (run->is_barred)
         controller_stop_spawns(run->core);
-    feed(c, (struct controller_event){.type = EVENT_SPAWN_RESULT, .count = count});
+    count = are_alive && !run->is_barred ? count : 0;
+    for (uint32_t host = 0; host < c->machine_count && count > 0; host++)
+        for (uint32_t i = 0; i < run->newcomers[host]; i++)
+            add_member(run, host);
+    run->spawned_s = 0;
+    feed(c, (struct controller_event){.type = EVENT_SPAWN_RESULT, .count = count, .tried = count});
 }
 
 static void tell_for_workers(struct cluster *c, enum event_type type, int64_t step, bool only_one)
@@ -428,7 +445,8 @@ static void record_end(struct cluster *c)
 static bool has_silent_host(const struct cluster *c)
 {
     for (uint32_t i = 0; i < c->machine_count; i++)
-        if (c->run.shares[i] > 0 && c->machines[i].health == HEALTH_SILENT)
+        if (c->run.is_unannounced[i] ||
+            (c->run.shares[i] > 0 && c->machines[i].health == HEALTH_SILENT))
             return true;
     return false;
 }
@@ -440,6 +458,8 @@ static void run_task(struct cluster *c)
         return; /* The first start waits for all programs. */
     if (run->spawn_count > 0)
         spawn(c);
+    else if (run->spawned_s > 0 && (c->now_s >= run->spawned_s || controller_in_change(run->core)))
+        end_spawn(c);
     else if (run->wants_change &&
              (!controller_hands_over(run->core) || c->now_s >= run->stuck_until_s))
         change_lineup(c);
@@ -459,7 +479,7 @@ static void report(struct cluster *c)
     struct task_progress progress = {.has_status = run->has_opened,
                                      .has_opened = run->has_opened,
                                      .has_lineup = run->has_lineup,
-                                     .cannot_spawn = run->is_barred || count_free_slots(c) == 0,
+                                     .cannot_spawn = run->is_barred || !c->task.can_spawn,
                                      .is_too_few = has_ended && run->end.exit_code == EXIT_TOO_FEW,
                                      .is_resumable =
                                          has_ended && run->end.exit_code == EXIT_RESUMABLE,

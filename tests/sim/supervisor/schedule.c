@@ -47,7 +47,7 @@ static void draw_policy(struct cluster *c, uint32_t host_count)
     policy->refills = policy->takes_back && !policy->is_plain && draw_chance(c, 90);
     policy->has_host_file = draw_chance(c, 30);
     policy->by_batch = draw_chance(c, 25);
-    policy->outlives_hosts = !policy->is_plain && draw_chance(c, 30);
+    policy->outlives_hosts = !policy->is_plain && draw_chance(c, 70);
 }
 
 static void draw_task(struct cluster *c)
@@ -85,6 +85,11 @@ static void hit_host(struct cluster *c)
                                         HEALTH_SILENT, HEALTH_UNFIT, HEALTH_FLAKY, HEALTH_GOOD};
     uint32_t host = draw_below(c, c->machine_count);
     enum health health = kinds[draw_below(c, sizeof kinds / sizeof *kinds)];
+    if (health == HEALTH_GOOD && c->policy.outlives_hosts && !c->machines[host].is_local &&
+        draw_chance(c, 50)) {
+        machine_lose_daemon(c, host);
+        return;
+    }
     if (health == HEALTH_GOOD || c->machines[host].is_local) {
         machine_kill_keeper(c, host);
         return;
