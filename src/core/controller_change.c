@@ -117,12 +117,27 @@ void change_note_step(struct controller *state, const struct roster_member *memb
         plain->known_step = step;
 }
 
+static bool is_host_drained(const struct controller *state, uint32_t host)
+{
+    uint32_t workers = 0, draining = 0;
+    for (uint32_t i = 0; i < state->roster.count; i++) {
+        const struct roster_member *member = state->roster.members[i];
+        bool is_there = member->is_worker && member->shown.host == host;
+        workers += is_there;
+        draining += is_there && (member->is_leaving || member->shown.state == MEMBER_DRAINING);
+    }
+    return draining > 0 && draining == workers;
+}
+
+/* A host may be drained while a spawn onto it is under way. */
 int change_registered(struct controller *state, const struct controller_event *event,
                       struct controller_actions *actions)
 {
+    bool is_drained = state->plain.spawn.came && is_host_drained(state, event->host);
     struct roster_member *member = roster_add(&state->roster, event->member);
     if (member == NULL)
         return -1;
+    member->shown.state = is_drained ? MEMBER_DRAINING : MEMBER_READY;
     member->shown.host = event->host;
     member->shown.is_controller = event->is_controller;
     member->shown.is_vacant = event->is_vacant;

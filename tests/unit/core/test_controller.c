@@ -271,6 +271,32 @@ START_TEST(who_was_not_tried_is_ordered_again)
 }
 END_TEST
 
+static void spawned_on(struct controller *core, uint32_t member, uint32_t host, uint32_t epoch)
+{
+    feed(core, (struct controller_event){.type = EVENT_SPAWN_RESULT, .count = 1, .tried = 1});
+    feed(core, (struct controller_event){
+                   .type = EVENT_REGISTERED, .member = member, .host = host, .step = -1});
+    feed(core, (struct controller_event){.type = EVENT_GATHERED});
+    feed(core, (struct controller_event){.type = EVENT_OPENED, .epoch = epoch});
+}
+
+START_TEST(a_spawn_onto_a_host_that_was_drained_meanwhile_brings_no_worker)
+{
+    struct controller_policy policy = good;
+    policy.can_spawn = true;
+    struct controller *core = running_with(&policy, 0);
+    struct controller_event request = {.type = EVENT_REQUEST, .request = REQUEST_SCALE, .count = 5};
+    ck_assert_uint_eq(spawns(core, request), 2);
+    spawned_on(core, 5, 1, 2);
+    ck_assert_uint_eq(controller_worker_count(core), 4);
+    feed(core, (struct controller_event){
+                   .type = EVENT_REQUEST, .request = REQUEST_DRAIN, .host = 1, .count = 1});
+    spawned_on(core, 6, 1, 3);
+    ck_assert_uint_eq(controller_worker_count(core), 3);
+    controller_destroy(core);
+}
+END_TEST
+
 START_TEST(events_that_cannot_be_change_nothing)
 {
     struct controller *core = running();
@@ -406,6 +432,7 @@ int main(void)
     tcase_add_loop_test(cases, events_that_cannot_be_change_nothing, 0,
                         sizeof(impossible) / sizeof(impossible[0]));
     tcase_add_test(cases, who_was_not_tried_is_ordered_again);
+    tcase_add_test(cases, a_spawn_onto_a_host_that_was_drained_meanwhile_brings_no_worker);
     tcase_add_test(cases, a_checkpoint_costs_what_it_held_up);
     tcase_add_test(cases, a_periodic_checkpoint_waits_for_the_setup_alone);
     tcase_add_test(cases, reports_that_arrive_together_do_not_shorten_the_step);
