@@ -145,6 +145,8 @@ static int check_cover(const struct mapping *mapping, struct error *error)
     return ONWARD_OK;
 }
 
+/* HDF5 reports no missing shard, and shows the fill value instead. With all bits set, that is NaN
+ * in every floating type, also in those that an array of bytes holds. */
 static int add_virtual(struct image *image, const struct checkpoint_commit *commit,
                        const struct checkpoint_array *array, struct error *error)
 {
@@ -153,8 +155,10 @@ static int add_virtual(struct image *image, const struct checkpoint_commit *comm
         extents[i] = array->dims[i];
     H5_AUTO hid_t whole = H5Screate_simple(array->ndims, extents, NULL);
     H5_AUTO hid_t creation = H5Pcreate(H5P_DATASET_CREATE);
+    const uint64_t missing = UINT64_MAX;
     struct mapping mapping = {commit, array, creation, whole, 0, 0};
     if (whole < 0 || creation < 0 ||
+        H5Pset_fill_value(creation, h5_type(array->type), &missing) < 0 ||
         (array->sharded ? map_slabs(&mapping) : map_rows(&mapping)) != 0 ||
         H5Sselect_all(whole) < 0)
         return h5_fail(error, ONWARD_ERR_IO, "cannot map array %s", array->name);

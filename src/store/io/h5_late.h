@@ -101,6 +101,7 @@ uintptr_t h5_late(const char *name);
 #define H5Pset_driver H5_LATE(H5Pset_driver)
 #define H5Pset_file_locking H5_LATE(H5Pset_file_locking)
 #define H5Pset_fill_time H5_LATE(H5Pset_fill_time)
+#define H5Pset_fill_value H5_LATE(H5Pset_fill_value)
 #define H5Pset_layout H5_LATE(H5Pset_layout)
 #define H5Pset_libver_bounds H5_LATE(H5Pset_libver_bounds)
 #define H5Pset_obj_track_times H5_LATE(H5Pset_obj_track_times)
