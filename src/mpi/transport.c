@@ -38,8 +38,9 @@ void transport_revoke_all(struct transport *transport)
 
 static void on_error(MPI_Comm *comm, int *error, ...)
 {
-    (void)comm;
     if (!the_transport)
+        return;
+    if (*comm == the_transport->control && ulfm_is_loss(*error) && transport_delays(the_transport))
         return;
     bool is_first = !the_transport->loss_seen, is_loss = ulfm_is_loss(*error);
     the_transport->loss_seen = true;
@@ -229,7 +230,9 @@ bool transport_change_due(struct transport *transport)
         return true;
     if (!transport->fault_tolerant)
         return transport->gates.are_used && gates_are_called(transport);
-    return ulfm_is_revoked(transport->control) || ulfm_failed_count(transport->control) > 0;
+    return (ulfm_is_revoked(transport->control) || ulfm_failed_count(transport->control) > 0 ||
+            transport_is_delayed(transport)) &&
+           !transport_delays(transport);
 }
 
 void transport_interrupt(struct transport *transport)

@@ -81,6 +81,14 @@ bool transport_change_due(struct transport *transport);
 /* Revokes team and control, so that every member notices the change. */
 void transport_interrupt(struct transport *transport);
 
+/* While no worker is lost and the team is not revoked, this worker delays a change for up to
+ * limit_ns: the team stays usable, and no loss is seen. Call this after each transport_adopt. */
+void transport_allow_delay(struct transport *transport, int64_t limit_ns);
+bool transport_is_delayed(const struct transport *transport);
+bool transport_has_lost_worker(const struct transport *transport);
+/* As transport_interrupt, but the change may be delayed. */
+void transport_ask_change(struct transport *transport);
+
 /* Replaces each value with its maximum over the team. The call is collective over the team. */
 int transport_max(struct transport *transport, int64_t *values, int count);
 /* Broadcasts bytes from one rank of the team. The call is collective over the team. */

@@ -41,12 +41,17 @@ struct transport {
     bool is_retired;       /* MPI is not to be called any more */
     int rank, size;        /* in control */
     struct gates gates;
+    struct {
+        int64_t limit_ns, since_ns; /* since_ns 0: no change is delayed */
+    } delay;
     struct outbox outbox; /* pending messages on control */
 };
 
 /* Does nothing if comm is MPI_COMM_NULL or already revoked. */
 void transport_revoke(MPI_Comm comm);
 void transport_revoke_all(struct transport *transport);
+/* Call this when a change is due. Returns true if this worker delays it. */
+bool transport_delays(struct transport *transport);
 /* Sends an empty message on control to every other member, without waiting. */
 void transport_tell_all(const struct transport *transport, int tag);
 /* Sleeps until all living members have called this. ULFM's shrink would spin meanwhile. */

@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "mpi/transport.h"
 #include "mpi/transport_internal.h"
 #include "mpi/ulfm.h"
@@ -178,4 +179,37 @@ int transport_put(struct transport *transport, int rank, const void *bytes, int 
     }
     give_up(transport, &request);
     return code;
+}
+
+void transport_allow_delay(struct transport *transport, int64_t limit_ns)
+{
+    transport->delay.limit_ns = limit_ns;
+    transport->delay.since_ns = 0;
+}
+
+bool transport_is_delayed(const struct transport *transport)
+{
+    return transport->delay.since_ns > 0;
+}
+
+bool transport_has_lost_worker(const struct transport *transport)
+{
+    return ulfm_failed_count(transport->team) > 0;
+}
+
+bool transport_delays(struct transport *transport)
+{
+    if (transport->delay.limit_ns == 0 || transport->loss_seen ||
+        transport->team == MPI_COMM_NULL || ulfm_is_revoked(transport->team) ||
+        transport_has_lost_worker(transport))
+        return false;
+    if (!transport_is_delayed(transport))
+        transport->delay.since_ns = clock_ns();
+    return clock_ns() - transport->delay.since_ns < transport->delay.limit_ns;
+}
+
+void transport_ask_change(struct transport *transport)
+{
+    if (!transport_delays(transport))
+        transport_interrupt(transport);
 }

@@ -134,6 +134,7 @@ static int gather_and_decide(struct onward *ow, struct pass *pass)
     struct copy_id *copies = NULL;
     flight_listen(ow, &mine.partner);
     copies_find(ow, &copies, &mine.copy_count);
+    mine.copied_step = copies_counted_step(ow);
     memcpy(mine.unread, unread_text(ow, &mine.unread_code), sizeof mine.unread);
     if (!mine.warning[0]) /* the search for copies may have raised a warning */
         memcpy(mine.warning, worker_warning(ow), sizeof mine.warning);

@@ -71,6 +71,7 @@ void change_commit(struct onward *ow, struct pass *pass)
     if (pass->opening.holds && ow->role.rank >= 0)
         worker_checkpoint_hold(ow);
     copies_opened(ow, &pass->opening.copy, pass->opening.steps_lost);
+    delay_opened(ow);
     verify_opened(ow);
     if (pass->change->has_overwritten)
         verify_want_comparison(ow);

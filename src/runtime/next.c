@@ -31,6 +31,7 @@ static void end_step(struct onward *ow)
     ow->complete_step++;
     mark_complete_step(ow);
     slots_commit(ow);
+    delay_note_arrays(ow, true);
     worker_note_complete(ow);
 }
 
@@ -43,6 +44,7 @@ static int begin_step(struct onward *ow, struct onward_role *role)
         rounds_begin_step(ow, role);
     ow->role.changed = false;
     ow->in_step = true;
+    delay_note_arrays(ow, false);
     sums_start(ow);
     mark_step(ow, ow->role.step);
     deferred_signals_begin_step();
@@ -88,8 +90,9 @@ static int decide(struct onward *ow, struct onward_role *role)
     if (kept_has_shards(ow) ? !rounds_pause(ow) : worker_holds(ow))
         return ONWARD_DONE;
     if (ow->complete_step < ow->options.step_count)
-        return begin_step(ow, role);
+        return delay_allows_step(ow) ? begin_step(ow, role) : ONWARD_DONE;
     if (final_work_begin(ow)) {
+        delay_note_arrays(ow, false);
         deal_apply(ow);
         *role = ow->role;
         role->step = ow->complete_step;
@@ -111,6 +114,7 @@ static void wait_a_little(struct onward *ow)
         worker_report_waiting(ow);
     if (is_at_end && !ow->options.service)
         sums_tell_end(ow);
+    delay_end(ow);
     service_idle(ow);
     worker_sleep(ow, ow->role.rank >= 0 ? END_NS : SPARE_NS);
 }
@@ -129,6 +133,7 @@ static int await(struct onward *ow, struct onward_role *role,
         /* The task's end takes priority over a loss: a member that dies after the end changes
          * nothing. */
         if (!ow->end.is_known && (!is_seated || transport_loss_seen(ow->transport))) {
+            delay_save_step(ow);
             int code = change_run(ow);
             if (code != ONWARD_OK && !ending_was_missed(ow))
                 return code;
@@ -180,6 +185,7 @@ int onward_finish(struct onward *ow)
     sums_cancel(ow);
     state_follow_pointers(ow);
     slots_discard(ow);
+    delay_note_arrays(ow, true);
     ending_finish_here(ow);
     return ONWARD_OK;
 }

@@ -44,6 +44,7 @@ struct change_report {
     uint64_t signature;  /* signature of the protected arrays; 0 for a dedicated controller */
     struct copy_id held; /* the copy of replicated state on the member's host */
     uint32_t copy_count; /* shard copies on the host; their list follows the reports */
+    int64_t copied_step; /* see copies_counted_step */
     struct dead_traces traces;
     bool clean, dedicated, sharded;
     uint8_t fate; /* enum state_fate */

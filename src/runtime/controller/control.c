@@ -357,6 +357,7 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
     if (!control_ends(ow))
         control_feed(ow, (struct controller_event){.type = EVENT_GATHERED,
                                                    .clean = is_kept(ow, reports, count, seats)});
+    control_end_for_unlisted_host(ow);
     control_refuse_to_start_over(ow);
     *opening = (struct opening){.magic = OPENING_MAGIC,
                                 .source = control->opened.source,

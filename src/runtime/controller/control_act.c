@@ -62,6 +62,8 @@ static void note(struct onward *ow, const struct controller_action *action)
     case NOTE_STEPS_LOST:
         if (action->step == 0 && control_must_not_start_over(ow))
             return; /* control_refuse_to_start_over() prevents the fresh start */
+        if (control_needs_unlisted_host(ow, action->step))
+            return; /* the task ends instead */
         if (ow->options.service && ow->options.step_count >= RUNDIR_ENDLESS_STEPS)
             return; /* the steps of a gang are seconds, and its script has the state */
         if (control_went_back(ow))

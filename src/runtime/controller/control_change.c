@@ -27,7 +27,7 @@ static void begin(struct onward *ow)
     if (first && transport_send(ow->transport, (int)(first - ow->seats.list), &order,
                                 sizeof order) == ONWARD_OK)
         return;
-    transport_interrupt(ow->transport); /* a controller that also works is between steps here */
+    transport_ask_change(ow->transport); /* a controller that also works is between steps here */
 }
 
 /* Returns whether the step lies ahead and should be reached within half of reform_limit_s. */

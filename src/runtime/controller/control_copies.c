@@ -1,5 +1,6 @@
 /* control_copies.c - finds which state can be assembled from the shard copies on all hosts, and
  * which member supplies each shard. See control_copies.h. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -78,10 +79,54 @@ static uint32_t leave_out_unread(const struct change_report *reports, int count,
     return total;
 }
 
+static const char *find_unlisted_host(const struct onward *ow, const struct change_report *reports,
+                                      int count)
+{
+    const char *host = NULL;
+    json_t *listed = json_object();
+    for (int i = 0; i < count; i++)
+        if (!reports[i].dedicated)
+            json_object_set_new_nocheck(listed, reports[i].host, json_true());
+    for (uint32_t i = 0; i < ow->seats.count && !host; i++)
+        if (ow->seats.list[i].rank >= 0 && !json_object_get(listed, ow->seats.list[i].host))
+            host = ow->seats.list[i].host;
+    json_decref(listed);
+    return host;
+}
+
+/* Without a launcher the next start is left to a person, so only step 0 is worth an end. */
+bool control_needs_unlisted_host(const struct onward *ow, int64_t step)
+{
+    const struct control *control = ow->control;
+    const struct controller_policy *policy = controller_get_policy(control->core);
+    int64_t copied = control->copies.copied_step >= 0 ? control->copies.copied_step
+                                                      : controller_best_step(control->core);
+    return control->copies.unlisted_host && policy->sharded && ow->options.fixed_ranks <= 0 &&
+           step < copied && (policy->can_relaunch || step == 0);
+}
+
+void control_end_for_unlisted_host(struct onward *ow)
+{
+    char text[REPORT_TEXT_BYTES];
+    const struct control *control = ow->control;
+    if (control_ends(ow) || control->opened.type != ACTION_OPEN_EPOCH ||
+        !control_needs_unlisted_host(ow, control->opened.step))
+        return;
+    snprintf(text, sizeof text,
+             "only a new start can read the newest copies, since host %.64s has no worker left",
+             control->copies.unlisted_host);
+    control_end(ow, ONWARD_ERR_TOO_FEW, text);
+}
+
 int control_take_copies(struct onward *ow, const struct change_report *reports, int count,
                         const struct copy_id *lists, uint32_t list_count)
 {
     struct control *control = ow->control;
+    control->copies.unlisted_host = find_unlisted_host(ow, reports, count);
+    control->copies.copied_step = -1;
+    for (int i = 0; i < count; i++)
+        if (reports[i].copied_step > control->copies.copied_step)
+            control->copies.copied_step = reports[i].copied_step;
     free(control->copies.list);
     control->copies.count = 0;
     control->copies.list = calloc((size_t)list_count + 1, sizeof *control->copies.list);

@@ -56,13 +56,13 @@ static bool take_bytes(const struct partner *partner, int fd, int file, uint64_t
 
 /* Selects the copies that an arriving one makes obsolete. A shard needs only its newest copy and
  * that of step drop_below. Earlier epochs are removed here too, because a host without a worker has
- * nobody else to do it. */
+ * nobody else to do it. Their later steps stay, since another start may find that set whole. */
 static bool is_older(void *context, const struct saved_file *file)
 {
     const struct copy_id *id = &file->id;
     const struct partner_head *head = context;
     if (copy_is_before(id, head->id.incarnation, head->id.epoch))
-        return head->drop_below >= 0;
+        return head->drop_below >= 0 && !copy_is_ahead(id, head->id.incarnation, head->id.step);
     return id->is_partner && id->incarnation == head->id.incarnation &&
            id->epoch == head->id.epoch && id->shard == head->id.shard && id->step < head->id.step &&
            id->step != head->drop_below;

@@ -47,11 +47,19 @@ static bool is_of_epoch(const struct onward *ow, const struct copy_id *id)
     return id->incarnation == ow->run.incarnation && id->epoch == ow->role.epoch;
 }
 
+/* A lineup that has gone back may have reached only some hosts of a newer set. The next start may
+ * reach all, so that set stays until the lineup has caught up. A rank's own state lacks the room.
+ */
 static bool is_of_epoch_before(void *context, const struct saved_file *file)
 {
     const struct copy_id *id = &file->id;
-    const struct onward *ow = context;
-    return copy_is_before(id, ow->run.incarnation, ow->role.epoch);
+    struct onward *ow = context;
+    if (!copy_is_before(id, ow->run.incarnation, ow->role.epoch))
+        return false;
+    bool stays = copy_is_ahead(id, ow->run.incarnation, ow->complete_step) &&
+                 !file->is_unfinished && !own_state_is_used(ow);
+    ow->state->copies.has_newer_set |= stays;
+    return !stays;
 }
 
 /* Selects this worker's copies that belong to no kept set. Also selects received copies that are
@@ -118,7 +126,8 @@ static void copies_make_room(struct onward *ow, const struct copies_agreement *a
     struct copies *copies = &ow->state->copies;
     /* The set that this epoch began from may not have reached the partners. A host that is lost
      * now then needs the set before. */
-    if (!agreed->lacks_room && copies->cadence.failures > 0)
+    bool may_trim = own_state_is_used(ow) || flight_is_needless(&copies->flight);
+    if (!agreed->lacks_room && (copies->cadence.failures > 0 || !may_trim))
         return;
     if (agreed->lacks_room) {
         remove_those_before(ow, agreed->saved_step);
@@ -136,7 +145,7 @@ static void copies_settle(struct onward *ow, const struct copies_agreement *agre
     struct flight *flight = &copies->flight;
     if (copies->newest_step >= 0 && agreed->newest_is_whole)
         copies->whole_step = copies->newest_step;
-    copies->newest_step = -1;
+    copies->newest_step = copies->written_step = -1;
     if (flight->step >= 0 && agreed->flight_ended) {
         flight->failures = agreed->flight_is_whole ? 0 : flight->failures + 1;
         if (agreed->flight_is_whole)
@@ -149,7 +158,8 @@ static void copies_settle(struct onward *ow, const struct copies_agreement *agre
     bool is_safe =
         copies->whole_step >= 0 && (flight_is_needless(flight) || flight->sent_step >= 0 ||
                                     flight->failures >= (is_large(ow) ? 1 : FLIGHT_TRIES));
-    if (is_safe && !copies->is_swept) {
+    if (is_safe && (!copies->is_swept || copies->has_newer_set)) {
+        copies->has_newer_set = false;
         prune(ow, is_of_epoch_before, ow);
         copies->is_swept = true;
     }
@@ -228,11 +238,13 @@ void copies_opened(struct onward *ow, const struct copy_id *from, int64_t steps_
     bool is_usable = saved_step > 0 && saved_step <= ow->complete_step;
     ow->state->copies = (struct copies){.whole_step = -1,
                                         .newest_step = -1,
+                                        .written_step = -1,
                                         .ordered_step = -1,
                                         .from = *from,
                                         .interval = 1,
                                         .settle_step = INT64_MAX,
                                         .cost_ns = ow->state->copies.cost_ns,
+                                        .measured_ns = ow->state->copies.measured_ns,
                                         .room_told = ow->state->copies.room_told,
                                         .flight = ow->state->copies.flight,
                                         .cadence = first_cadence(ow),
@@ -296,6 +308,16 @@ static int64_t cost_of_copy_ns(const struct onward *ow, int64_t write_ns)
     return own_state_is_used(ow) ? 2 * (own_state_filling_ns(ow) + write_ns) : write_ns;
 }
 
+/* One slow copy must not put the next one far off, and the first copy also loads HDF5. So the
+ * cheaper of the last two counts. A rank's own state may grow from one copy to the next. */
+static void note_cost(struct onward *ow, int64_t cost_ns)
+{
+    struct copies *copies = &ow->state->copies;
+    bool is_doubted = cost_ns > copies->measured_ns && !own_state_is_used(ow);
+    copies->cost_ns = is_doubted ? copies->measured_ns : cost_ns;
+    copies->measured_ns = cost_ns;
+}
+
 static int64_t threads_ns(void)
 {
     return background_own_ns() + background_helpers_ns();
@@ -354,10 +376,11 @@ static void write_copy(struct onward *ow)
     if (own_state_loan(ow))
         measure_costs(ow, threads_ns() - used_ns);
     if (code != ONWARD_ERR_NO_SPACE)
-        copies->cost_ns = cost_of_copy_ns(ow, clock_ns() - begin_ns);
+        note_cost(ow, cost_of_copy_ns(ow, clock_ns() - begin_ns));
     else if (copies->cost_ns < NO_ROOM_COST_NS)
         copies->cost_ns = NO_ROOM_COST_NS;
     copies->newest_step = ow->complete_step;
+    copies->written_step = code == ONWARD_OK ? ow->complete_step : -1;
     bool is_news = code != ONWARD_OK && !copies->has_failed;
     copies->has_failed = code != ONWARD_OK;
     copies->lacks_room = code == ONWARD_ERR_NO_SPACE;
@@ -525,6 +548,14 @@ struct copies_outlook copies_outlook(const struct onward *ow)
         .has_earlier_sets = !copies->is_swept};
 }
 
+int64_t copies_counted_step(const struct onward *ow)
+{
+    if (ow->role.rank < 0 || !shards_any(ow))
+        return -1;
+    int64_t written = copies_outlook(ow).own_step, counted = marks_counted_step(ow);
+    return written < 0 ? 0 : written < counted ? written : counted;
+}
+
 bool copies_step(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
@@ -571,23 +602,31 @@ static int64_t hold_ns(int64_t write_ns)
     return HOLD_NS + (more_ns < MAX_MORE_HOLD_NS ? more_ns : MAX_MORE_HOLD_NS);
 }
 
-/* Writes the copy for a planned change. The agreements do not track this copy, so the next
- * copies_settle removes it unless a regular copy has the same step. Replicated state needs no copy.
- */
-static void write_ordered(struct onward *ow, struct message *told)
+/* The agreements do not track this copy, so the next copies_settle removes it unless a regular copy
+ * has the same step. */
+int copies_write_extra(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
     struct saved_place place = handle_place(ow);
     struct copy_id id = own_id(ow, 0);
     struct error error = {0};
-    int64_t begin_ns = clock_ns();
-    told->code = shards_any(ow) && copies->whole_step != ow->complete_step
-                     ? copy_write(&place, &id, ow->arrays, ow->array_count, &copies->bytes, &error)
-                     : ONWARD_OK;
-    if (told->code == ONWARD_OK)
-        copies->hold_until_ns = clock_ns() + hold_ns(clock_ns() - begin_ns);
+    if (!shards_any(ow) || copies->whole_step == id.step || copies->written_step == id.step ||
+        copies->saved_step == id.step)
+        return ONWARD_OK;
+    int code = copy_write(&place, &id, ow->arrays, ow->array_count, &copies->bytes, &error);
+    if (code == ONWARD_OK)
+        copies->written_step = id.step;
     else
         worker_warn(ow, error.text);
+    return code;
+}
+
+static void write_ordered(struct onward *ow, struct message *told)
+{
+    int64_t begin_ns = clock_ns();
+    told->code = copies_write_extra(ow);
+    if (told->code == ONWARD_OK)
+        ow->state->copies.hold_until_ns = clock_ns() + hold_ns(clock_ns() - begin_ns);
 }
 
 bool copies_hold(struct onward *ow)

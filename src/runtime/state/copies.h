@@ -35,22 +35,24 @@ struct copies_clocks {
 
 /* This worker's schedule and record of copies. Only the files copies*.c use the fields. */
 struct copies {
-    int64_t next_step;   /* when to write next */
-    int64_t failed_step; /* The start before got so far. A bug will end this one there too. */
-    int64_t whole_step;  /* this epoch's newest complete set; -1: none */
-    int64_t newest_step; /* the newest copy, until all workers agree on it; -1: none */
-    bool has_failed;     /* this worker could not write its newest copy */
-    bool lacks_room;     /* that write failed for lack of room */
-    bool room_told;      /* the warning about room was sent */
-    int64_t settle_step; /* when the workers next agree on the newest copy's outcome */
+    int64_t next_step;    /* when to write next */
+    int64_t failed_step;  /* The start before got so far. A bug will end this one there too. */
+    int64_t whole_step;   /* this epoch's newest complete set; -1: none */
+    int64_t newest_step;  /* the newest copy, until all workers agree on it; -1: none */
+    int64_t written_step; /* the newest copy, also an extra one, until then; -1: none */
+    bool has_failed;      /* this worker could not write its newest copy */
+    bool lacks_room;      /* that write failed for lack of room */
+    bool room_told;       /* the warning about room was sent */
+    int64_t settle_step;  /* when the workers next agree on the newest copy's outcome */
     int64_t settle_wait;
     struct copy_id from;          /* the set that the epoch began from; shard_count 0: none */
     bool is_swept;                /* all sets of earlier epochs are removed */
+    bool has_newer_set;           /* except for one of a step that this epoch has not reached */
     bool is_trimmed;              /* earlier epochs' sets are removed, except `from` */
     int64_t interval;             /* steps between two copies */
     int64_t begin_ns, begin_step; /* start of the current interval */
-    int64_t cost_ns;
-    struct cadence_costs costs; /* these two in place of cost_ns, for a lent state */
+    int64_t cost_ns, measured_ns; /* of a copy: as it counts, and as the newest one took */
+    struct cadence_costs costs;   /* these two in place of cost_ns, for a lent state */
     struct copies_clocks clocks;
     /* of all starts, as if they had run without a pause */
     int64_t failures, observed_since_ns;
@@ -93,7 +95,13 @@ struct copies_outlook {
     bool has_earlier_sets; /* the set of an earlier epoch may still take its room */
 };
 struct copies_outlook copies_outlook(const struct onward *ow);
+/* Returns the newest step that counts and whose set all workers have written, or else 0. Returns -1
+ * unless this member is a worker with shards. */
+int64_t copies_counted_step(const struct onward *ow);
 
+/* Writes this worker's copy of complete_step for a change, unless that step is stored already.
+ * Local. An error is logged. */
+int copies_write_extra(struct onward *ow);
 /* Orders an extra copy at `step`, which a planned change needs. */
 void copies_order(struct onward *ow, int64_t step);
 /* Writes the ordered copy when it is due, and tells the controller. Call this between steps.

@@ -2,6 +2,8 @@
 libruntime_la_SOURCES += \
 	src/runtime/worker/deal.c \
 	src/runtime/worker/deal.h \
+	src/runtime/worker/delay.c \
+	src/runtime/worker/delay.h \
 	src/runtime/worker/ending.c \
 	src/runtime/worker/ending.h \
 	src/runtime/worker/in_step.c \

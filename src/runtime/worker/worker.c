@@ -149,7 +149,7 @@ void worker_take_order(struct onward *ow, const struct message *message)
         ow->heritage.lost_host_count = (uint32_t)message->step;
         break;
     case ORDER_CHANGE:
-        transport_interrupt(ow->transport);
+        transport_ask_change(ow->transport);
         break;
     case ORDER_COPY:
         copies_order(ow, message->step);

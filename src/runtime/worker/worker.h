@@ -5,6 +5,7 @@
 #include "runtime/member/bell.h"
 #include "runtime/member/messages.h"
 #include "runtime/worker/deal.h"
+#include "runtime/worker/delay.h"
 #include "runtime/worker/ending.h"
 #include "runtime/worker/kept_shards.h"
 #include "runtime/worker/nan_look.h"
@@ -31,6 +32,7 @@ struct worker {
     struct sums sums;
     struct speed speed;
     struct deal deal;
+    struct delay delay;
     struct nan_look nan;
     struct pieces pieces;
     struct ending ending;

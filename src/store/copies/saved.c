@@ -31,6 +31,11 @@ bool copy_is_before(const struct copy_id *id, int64_t incarnation, int64_t epoch
     return id->incarnation < incarnation || (id->incarnation == incarnation && id->epoch < epoch);
 }
 
+bool copy_is_ahead(const struct copy_id *id, int64_t incarnation, int64_t step)
+{
+    return id->incarnation == incarnation && id->step > step;
+}
+
 void copy_name(char *name, const struct copy_id *id)
 {
     snprintf(name, COPY_NAME_BYTES,

@@ -73,6 +73,8 @@ struct saved_file {
 int saved_compare(const struct copy_id *a, const struct copy_id *b);
 /* Returns whether the copy is older than the given epoch of the given incarnation. */
 bool copy_is_before(const struct copy_id *id, int64_t incarnation, int64_t epoch);
+/* Returns whether the copy is of the given incarnation, and of a later step. */
+bool copy_is_ahead(const struct copy_id *id, int64_t incarnation, int64_t step);
 /* Writes the name of a shard's or a partner's copy, of up to COPY_NAME_BYTES. */
 void copy_name(char *name, const struct copy_id *id);
 /* Returns whether `name` belongs to one of the levels, and fills in *file then. */
