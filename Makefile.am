@@ -89,6 +89,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/reference/recipes.md \
 	doc/users/reference/recovery.md \
 	doc/users/reference/report.png \
+	doc/users/reference/scalapack.md \
 	doc/users/reference/scr-fenix.md \
 	doc/users/reference/security.md \
 	doc/users/reference/sharded.md \
@@ -270,7 +271,7 @@ check_PROGRAMS += gathers habits heavy particles troubled troubled_block worldly
 # `make check' alone runs the tests that need no mpirun. tests/suites.py hands it the scenarios, by tests/suites.txt.
 TESTS = $(sim_tests) $(replay_tests) $(script_tests)
 if HAVE_SCALAPACK
-check_PROGRAMS += bare_blacs grid_large ridge_check solve
+check_PROGRAMS += bare_blacs grid_large logistic logistic_plain matrices ridge_check solve
 ridge_test_programs = ridge_check solve
 endif
 if HAVE_CHECK

@@ -123,6 +123,11 @@ module onward
             integer(c_int), value :: code
             character(c_char), intent(in) :: text(*)
         end subroutine
+        subroutine c_fail(ow, text) bind(c, name="onward_fail")
+            import c_char, c_ptr
+            type(c_ptr), value :: ow
+            character(c_char), intent(in) :: text(*)
+        end subroutine
         integer(c_int) function c_metric(ow, name, value) bind(c, name="onward_metric")
             import c_char, c_double, c_int, c_ptr
             type(c_ptr), value :: ow
@@ -170,6 +175,12 @@ contains
         integer(c_int), intent(in) :: code
         character(*), intent(in) :: text
         call c_give_up(ow, code, terminated(text))
+    end subroutine
+
+    subroutine onward_fail(ow, text)
+        type(c_ptr), intent(in) :: ow
+        character(*), intent(in) :: text
+        call c_fail(ow, terminated(text))
     end subroutine
 
     !> Why the last call failed; c_null_ptr in place of ow: the last onward_start.

@@ -11,12 +11,21 @@
 extern "C" {
 #endif
 
-/* The workers in row-major order, as near to a square as their number allows. */
+/* The workers in row-major order. By default the grid has at most 2 * rows + 1 columns, and members
+ * that do not fit wait as spares: 7 make a grid of 2 x 3. Only min_workers forces a flatter one. */
 struct onward_grid {
     int context; /* of BLACS; do not free */
     int rows, columns;
     int row, column; /* of this worker */
 };
+
+/* A callback that sets the shape of a grid of `workers` workers. Unless rows * columns is that
+ * number, the task takes fewer workers. The result must be the same in every process. */
+typedef void onward_grid_shape(void *context, int workers, int *rows, int *columns);
+
+/* Chooses the shape of this process's grids; NULL gives the default. Call it before the first
+ * onward_next. `context` must stay valid until onward_close. Local. Errors: ORDER. */
+ONWARD_API int onward_grid_choose(struct onward *ow, onward_grid_shape *shape, void *context);
 
 /* A block-cyclic matrix in square blocks, from the first process on. Set the first three fields. */
 struct onward_matrix {
@@ -36,6 +45,11 @@ struct onward_local_matrix {
 ONWARD_API int onward_matrix_protect(struct onward *ow, const char *name, enum onward_type type,
                                      struct onward_matrix *matrix);
 
+/* The same for a matrix that step 0 writes and later steps only read: see onward_shard_read_only.
+ * It is saved once, and moves to each new grid. */
+ONWARD_API int onward_matrix_read_only(struct onward *ow, const char *name, enum onward_type type,
+                                       struct onward_matrix *matrix);
+
 /* Returns this worker's part. At step 0 it holds zeros. Local. */
 ONWARD_API struct onward_local_matrix onward_matrix_part(const struct onward *ow,
                                                          const struct onward_matrix *matrix,
@@ -49,6 +63,8 @@ typedef void onward_grid_work(void *context, const struct onward_grid *grid);
  * ScaLAPACK cannot return an error. After a loss `work` is therefore left by longjmp, and the
  * result is ONWARD_ERR_LOST: call onward_next. So keep allocated memory in `context`, and use no
  * objects with destructors. ScaLAPACK's own work memory of that one call is not freed.
+ * An illegal argument to ScaLAPACK, PBLAS, LAPACK or BLAS leaves `work` too. The result is then
+ * ONWARD_ERR_ARGUMENT, and the task ends with the routine's name.
  * The errors MEMORY, LIMIT (over 4,096 workers) and MPI end the task. */
 ONWARD_API int onward_grid_run(struct onward *ow, const struct onward_role *role,
                                onward_grid_work *work, void *context);

@@ -182,8 +182,9 @@ struct controller_event {
     bool is_forsaken; /* REPORT in a change: the vacant member will get no program */
     bool sharded;  /* REPORT in a change: the program has sharded state, which it can initialise */
     bool restarts; /* REQUEST_STOP: resident programs go on in the next incarnation */
-    struct program_needs needs; /* REPORT */
-    uint8_t request;            /* enum request_type */
+    struct program_needs needs;               /* REPORT */
+    uint8_t request;                          /* enum request_type */
+    const struct lineup_sizes *avoided_sizes; /* GATHERED: by the program; may be NULL */
     uint32_t held_count;
     struct held_copy held[CONTROLLER_MAX_HELD];
 };

@@ -7,6 +7,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "core/lineup.h"
+
 enum { SPARE_PASSES = 64 }; /* a change may take this many passes, plus two per member */
 
 bool change_may_spawn(const struct controller_plain *plain)
@@ -246,11 +248,23 @@ static void open_epoch(struct controller *state, const struct policy_supply *sup
     action->holds = plain->holds;
 }
 
+/* A member that idles only for the lineup's size may work again, even without replacement. */
+static void excuse_idle(struct roster *roster, uint32_t count)
+{
+    for (uint32_t i = 0; i < roster->count && count > 0; i++)
+        if (roster->members[i]->passed_over && !roster->members[i]->waited) {
+            roster->members[i]->passed_over = 0;
+            count--;
+        }
+}
+
 static int decide_lineup(struct controller *state, const struct policy_supply *supply,
-                         const struct restore_choice *choice, struct controller_actions *actions)
+                         const struct lineup_sizes *avoided, const struct restore_choice *choice,
+                         struct controller_actions *actions)
 {
     struct controller_plain *plain = &state->plain;
-    uint32_t size = policy_size(&plain->policy, supply);
+    uint32_t most = policy_size(&plain->policy, supply);
+    uint32_t size = lineup_preferred_size(avoided, plain->policy.min_workers, most);
     if (choice->source == SOURCE_FRESH && plain->policy.sharded && !plain->policy.initial_kept &&
         plain->best_step > 0) {
         controller_give_up(state, GIVE_UP_NO_STATE, actions);
@@ -261,6 +275,7 @@ static int decide_lineup(struct controller *state, const struct policy_supply *s
         return -1;
     choose_workers(state, supply->survivors, size, chosen);
     set_lineup(state, chosen, size);
+    excuse_idle(&state->roster, most - size);
     open_epoch(state, supply, choice, actions);
     return 0;
 }
@@ -302,6 +317,6 @@ int change_gathered(struct controller *state, const struct controller_event *eve
     else if (supply.usable < plain->policy.min_workers)
         controller_give_up(state, reason_of_too_few(plain), actions);
     else
-        return decide_lineup(state, &supply, &choice, actions);
+        return decide_lineup(state, &supply, event->avoided_sizes, &choice, actions);
     return 0;
 }

@@ -26,3 +26,22 @@ uint32_t lineup_owner(uint32_t subtask_count, uint32_t size, uint32_t subtask)
         return (uint32_t)(subtask / ((uint64_t)base + 1));
     return larger + (uint32_t)((subtask - in_larger) / base);
 }
+
+void lineup_sizes_add(struct lineup_sizes *sizes, uint32_t size)
+{
+    sizes->bits[(size - 1) / 64] |= (uint64_t)1 << (size - 1) % 64;
+}
+
+void lineup_sizes_join(struct lineup_sizes *sizes, const struct lineup_sizes *more)
+{
+    for (uint32_t i = 0; i < LINEUP_MOST_LISTED / 64; i++)
+        sizes->bits[i] |= more->bits[i];
+}
+
+uint32_t lineup_preferred_size(const struct lineup_sizes *avoided, uint32_t least, uint32_t size)
+{
+    for (uint32_t fewer = size; avoided && fewer >= least && size <= LINEUP_MOST_LISTED; fewer--)
+        if (!(avoided->bits[(fewer - 1) / 64] >> (fewer - 1) % 64 & 1))
+            return fewer;
+    return size;
+}

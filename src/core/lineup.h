@@ -16,4 +16,15 @@ struct lineup_range lineup_split(uint32_t subtask_count, uint32_t size, uint32_t
 /* The worker that has `subtask` under lineup_split. */
 uint32_t lineup_owner(uint32_t subtask_count, uint32_t size, uint32_t subtask);
 
+/* A set of numbers of workers, from 1 to LINEUP_MOST_LISTED. */
+enum { LINEUP_MOST_LISTED = 4096 };
+struct lineup_sizes {
+    uint64_t bits[LINEUP_MOST_LISTED / 64];
+};
+void lineup_sizes_add(struct lineup_sizes *sizes, uint32_t size);
+void lineup_sizes_join(struct lineup_sizes *sizes, const struct lineup_sizes *more);
+/* Returns the largest number from `least` to `size` that is not avoided, or else `size`. `avoided`
+ * may be NULL, and `least` is at least 1. */
+uint32_t lineup_preferred_size(const struct lineup_sizes *avoided, uint32_t least, uint32_t size);
+
 #endif

@@ -27,15 +27,6 @@ struct grid {
     int rows, columns, row, column;
 };
 
-/* Silences ScaLAPACK's error handler. `info` carries the same error, and after a loss the message
- * would be garbage. */
-__attribute__((visibility("default"))) void pxerbla_(const int *context, const char *routine,
-                                                     const int *info, size_t routine_size);
-void pxerbla_(const int *context, const char *routine, const int *info, size_t routine_size)
-{
-    (void)context, (void)routine, (void)info, (void)routine_size;
-}
-
 void grid_shape(int size, int *rows, int *columns)
 {
     *rows = 1;
@@ -72,7 +63,7 @@ static int init_blacs(struct grid *grid, struct error *error)
                      columns, grid_guard_derived(), grid->rows, grid->columns);
 }
 
-int grid_open(MPI_Comm comm, struct grid **result, struct error *error)
+int grid_open(MPI_Comm comm, int rows, struct grid **result, struct error *error)
 {
     int size;
     struct grid *grid = calloc(1, sizeof *grid);
@@ -85,7 +76,8 @@ int grid_open(MPI_Comm comm, struct grid **result, struct error *error)
     }
     grid->team = comm;
     MPI_Comm_size(comm, &size);
-    grid_shape(size, &grid->rows, &grid->columns);
+    grid->rows = rows;
+    grid->columns = size / rows;
     int code = size <= GRID_GUARD_MOST_WORKERS
                    ? derive(grid)
                    : error_set(error, ONWARD_ERR_LIMIT, "a process grid of %d workers, at most %d",
@@ -128,6 +120,10 @@ int grid_run(const struct grid *grid, onward_grid_work *work, void *context)
         work(context, &shown);
     } else {
         reset_topologies(grid->context);
+        if (!grid_guard_is_failing()) {
+            grid_guard_abandon();
+            return ONWARD_ERR_ARGUMENT;
+        }
     }
     return grid_guard_leave();
 }

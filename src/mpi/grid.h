@@ -29,13 +29,15 @@ int grid_share(int extent, int block, int index, int count);
  * the agreement, revokes the team and returns ONWARD_ERR_LOST. */
 int grid_agree(MPI_Comm comm, bool healthy);
 
-/* Makes the grid; *grid is the caller's. Errors: LOST, MEMORY, LIMIT, MPI. */
-int grid_open(MPI_Comm comm, struct grid **grid, struct error *error);
+/* Makes the grid; *grid is the caller's. `rows` divides the number of workers.
+ * Errors: LOST, MEMORY, LIMIT, MPI. */
+int grid_open(MPI_Comm comm, int rows, struct grid **grid, struct error *error);
 /* Frees the handle; the context is abandoned. Local. NULL is allowed. */
 void grid_abandon(struct grid *grid);
 
 /* Calls `work`, and leaves it by longjmp at a loss. Routines that exchange indices, such as pivots,
- * must not go on with invalid numbers. */
+ * must not go on with invalid numbers. ONWARD_ERR_ARGUMENT means that `work` has called
+ * grid_guard_escape. The others then wait for this worker until the team is revoked. */
 int grid_run(const struct grid *grid, onward_grid_work *work, void *context);
 
 /* A symmetric positive definite system with `order` unknowns and `right` right-hand sides. Both

@@ -90,6 +90,22 @@ void grid_guard_escape_to(jmp_buf *escape)
     guard.escape = escape;
 }
 
+void grid_guard_escape(void)
+{
+    longjmp(*guard.escape, 1);
+}
+
+bool grid_guard_is_failing(void)
+{
+    return guard.failing;
+}
+
+void grid_guard_abandon(void)
+{
+    guard.escape = NULL;
+    guard.inside = false;
+}
+
 int grid_guard_derived(void)
 {
     return guard.derived;
@@ -211,7 +227,7 @@ static void receive(void *data, int count, MPI_Datatype type, int from, int tag,
 static int deliver(void)
 {
     if (guard.failing && guard.escape)
-        longjmp(*guard.escape, 1);
+        grid_guard_escape();
     return MPI_SUCCESS;
 }
 

@@ -12,6 +12,7 @@
 
 #include <mpi.h>
 #include <setjmp.h>
+#include <stdbool.h>
 
 /* The most workers of a grid. */
 enum { GRID_GUARD_MOST_WORKERS = 4096 };
@@ -20,6 +21,12 @@ enum { GRID_GUARD_MOST_WORKERS = 4096 };
 void grid_guard_enter(MPI_Comm team);
 /* Until grid_guard_leave, a call that would return without its data jumps to `escape` instead. */
 void grid_guard_escape_to(jmp_buf *escape);
+/* Jumps there now. */
+_Noreturn void grid_guard_escape(void);
+/* Returns whether a call has met a loss since grid_guard_enter. */
+bool grid_guard_is_failing(void);
+/* Stops guarding on this worker alone. */
+void grid_guard_abandon(void);
 /* Stops guarding. Collective over the team. If any worker met an error, revokes the team and
  * returns ONWARD_ERR_LOST. */
 int grid_guard_leave(void);

@@ -62,11 +62,14 @@ static struct change_report report_of(struct onward *ow, int restore_code)
     report.relay.departure = ow->occupant.departure;
     report.signature =
         ow->dedicated ? 0 : checkpoint_signature(ow->arrays, ow->array_count) + (ow->kept != NULL);
+    report.signature += ow->dedicated ? 0 : read_only_signature(ow);
+    report.read_only_bytes = read_only_bytes(ow);
+    report.avoided_sizes = ow->state->avoided_sizes;
     memcpy(report.host, ow->host, sizeof report.host);
     memcpy(report.warning, worker_warning(ow), sizeof report.warning);
     report.restore_code = restore_code;
     state_sizes(ow, &report.replicated_bytes, &report.sharded_bytes);
-    if (!ow->dedicated && ow->role.epoch == 0 && !ow->spawned)
+    if (!ow->dedicated && ow->role.epoch == 0)
         held_find(ow);
     traces_of_dead(ow, &report);
     report.held = held_offer(ow);

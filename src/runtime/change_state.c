@@ -239,6 +239,8 @@ static int bring_kept(struct onward *ow, const struct pass *pass)
 
 int change_bring_state(struct onward *ow, struct pass *pass)
 {
+    if (pass->lineup_rank >= 0 && (pass->flags & FLAG_LAYOUT))
+        take_outcome(ow, pass, read_only_bring(ow, pass->opening.step));
     if (ow->kept && kept_step(ow) < 0)
         kept_drop_arrival(ow);
     if (pass->opening.source == SOURCE_CHECKPOINT) {
@@ -273,6 +275,9 @@ int change_bring_state(struct onward *ow, struct pass *pass)
 int change_lay_out(struct onward *ow, struct pass *pass)
 {
     int code = shards_lay_out(ow, pass->lineup_rank, (int)pass->opening.size);
+    if (code == ONWARD_OK)
+        code =
+            read_only_lay_out(ow, pass->lineup_rank, (int)pass->opening.size, pass->opening.step);
     if (code == ONWARD_OK)
         code = own_state_lay_out(ow, &pass->seats, pass->lineup_rank);
     if (code == ONWARD_ERR_INPUT)

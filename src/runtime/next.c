@@ -26,7 +26,7 @@ static void end_step(struct onward *ow)
     mark_subtask(ow, TRACE_NO_SUBTASK);
     if (ow->options.service || has_given_up(ow) || transport_loss_seen(ow->transport))
         return; /* the state of complete_step survives, in the program's arrays or in a slot */
-    if (!sums_are_whole(ow) || !sums_meet(ow))
+    if (!sums_are_whole(ow) || !sums_meet(ow) || !read_only_end_step(ow))
         return;
     ow->complete_step++;
     mark_complete_step(ow);

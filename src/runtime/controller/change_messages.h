@@ -56,7 +56,8 @@ struct change_report {
     int32_t unread_code;
     int32_t restore_code; /* why the state of the pass before could not be read */
     struct {              /* the whole state */
-        uint64_t replicated_bytes, sharded_bytes;
+        uint64_t replicated_bytes, sharded_bytes, read_only_bytes;
+        struct lineup_sizes avoided_sizes;
         struct program_needs needs;
     };
     /* Why this member refuses to start: an array could not be protected, or the program is ending.

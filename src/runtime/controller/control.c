@@ -334,6 +334,18 @@ static bool is_kept(const struct onward *ow, const struct change_report *reports
     return true;
 }
 
+static void feed_gathered(struct onward *ow, const struct change_report *reports, int count,
+                          const struct seat *seats)
+{
+    struct lineup_sizes *avoided = &ow->control->avoided_sizes;
+    *avoided = (struct lineup_sizes){0};
+    for (int i = 0; i < count; i++)
+        lineup_sizes_join(avoided, &reports[i].avoided_sizes);
+    control_feed(ow, (struct controller_event){.type = EVENT_GATHERED,
+                                               .clean = is_kept(ow, reports, count, seats),
+                                               .avoided_sizes = avoided});
+}
+
 void control_decide(struct onward *ow, const struct change_report *reports, int count,
                     struct opening *opening, struct seat *seats)
 {
@@ -355,8 +367,7 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
     report_all(ow, reports, count, seats);
     control->opened = (struct controller_action){0};
     if (!control_ends(ow))
-        control_feed(ow, (struct controller_event){.type = EVENT_GATHERED,
-                                                   .clean = is_kept(ow, reports, count, seats)});
+        feed_gathered(ow, reports, count, seats);
     control_end_for_unlisted_host(ow);
     control_refuse_to_start_over(ow);
     *opening = (struct opening){.magic = OPENING_MAGIC,
@@ -406,6 +417,7 @@ void control_opened(struct onward *ow, const struct seats *before)
         sleep_ns(GIVE_WAY_NS);
     control_tell_origin(ow);
     control_tell_members(ow, before);
+    control_tell_new_workers(ow, before);
     control_open_pace(ow);
     control_tell_service(ow);
     control_write_status(ow, "running");

@@ -69,6 +69,7 @@ struct control {
     struct control_signal signal;
     struct control_saved saved;
     struct control_copies copies;
+    struct lineup_sizes avoided_sizes; /* by the program, as of the newest change */
     struct control_verdicts verdicts;
     struct control_pace pace;
     struct served served;

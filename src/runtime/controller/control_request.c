@@ -161,7 +161,11 @@ static void tell(struct onward *ow, const struct run_request *request, bool acce
     if (accepted && changes_lineup(type))
         json_object_set_new(extra, "changes", json_boolean(changes));
     if (accepted && changes && request->count > 0)
-        json_object_set_new(extra, "expected", json_integer(expected_workers(ow, request)));
+        json_object_set_new(
+            extra, "expected",
+            json_integer(lineup_preferred_size(
+                &ow->control->avoided_sizes, controller_get_policy(ow->control->core)->min_workers,
+                (uint32_t)expected_workers(ow, request))));
     if (!accepted || *reason)
         json_object_set_new(extra, "reason", json_string(reason));
     control_event(ow, "request", extra);

@@ -194,9 +194,12 @@ void control_refuse_to_start_over(struct onward *ow)
 uint64_t control_state_bytes(const struct change_report *reports, int count,
                              const struct opening *opening)
 {
-    uint64_t replicated = 0, sharded = 0;
+    uint64_t replicated = 0, sharded = 0, read_only = 0;
+    for (int i = 0; i < count && opening->size > 0; i++)
+        if (reports[i].read_only_bytes > 0)
+            read_only = reports[i].read_only_bytes / opening->size;
     if (opening->source == SOURCE_MEMBER && !opening->move_state)
-        return 0;
+        return read_only;
     for (int i = 0; i < count; i++) {
         replicated =
             reports[i].replicated_bytes > replicated ? reports[i].replicated_bytes : replicated;
@@ -204,7 +207,7 @@ uint64_t control_state_bytes(const struct change_report *reports, int count,
     }
     if (opening->source == SOURCE_HELD && opening->copy.shard_count == 0)
         replicated *= 4; /* two hosts each read two copies to compare them */
-    return replicated + sharded / (opening->size > 0 ? opening->size : 1);
+    return replicated + read_only + sharded / (opening->size > 0 ? opening->size : 1);
 }
 
 uint64_t control_verified_bytes(const struct onward *ow, const struct opening *opening)

@@ -182,6 +182,15 @@ void control_tell_epoch(struct onward *ow)
     control_report_epoch(ow, ow->epoch->stall_s);
 }
 
+void control_tell_new_workers(struct onward *ow, const struct seats *before)
+{
+    for (uint32_t i = 0; i < ow->seats.count; i++)
+        if (ow->seats.list[i].rank >= 0 && seats_find(before, ow->seats.list[i].member))
+            return;
+    if (before->count > 0)
+        control_tell_epoch(ow);
+}
+
 void control_note_cause(struct onward *ow, const char *format, ...)
 {
     va_list arguments;

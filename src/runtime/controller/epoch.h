@@ -57,6 +57,8 @@ bool control_has_told_epoch(const struct onward *ow);
  * arriving. */
 void control_report_epoch(struct onward *ow, double stall_s);
 void control_tell_epoch(struct onward *ow);
+/* Does so if all workers are newcomers, since none of them knows the stall. */
+void control_tell_new_workers(struct onward *ow, const struct seats *before);
 
 const char *control_source_name(uint8_t source); /* enum state_source, for the event log */
 

@@ -13,6 +13,8 @@ libruntime_la_SOURCES += \
 	src/runtime/state/kept.h \
 	src/runtime/state/own_state.c \
 	src/runtime/state/own_state.h \
+	src/runtime/state/read_only.c \
+	src/runtime/state/read_only.h \
 	src/runtime/state/refusals.c \
 	src/runtime/state/refusals.h \
 	src/runtime/state/saving.c \

@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 
 #include "runtime/member/marks.h"
+#include "runtime/state/read_only.h"
 
 static const char bytes_name[] = CHECKPOINT_KEPT_BYTES, origin_name[] = CHECKPOINT_KEPT_ORIGIN;
 static const char shards_name[] = CHECKPOINT_KEPT_SHARDS, tail_name[] = CHECKPOINT_KEPT_TAIL;
@@ -28,7 +29,8 @@ static void *find_own_total(void *context, size_t bytes)
 
 int kept_create(struct onward *ow, onward_save *save, void *context)
 {
-    if (ow->kept || ow->array_count > 0 || ow->role.epoch > 0 || ow->options.service)
+    if (ow->kept || ow->array_count > 0 || read_only_any(ow) || ow->role.epoch > 0 ||
+        ow->options.service)
         return error_set(&ow->error, ONWARD_ERR_ORDER,
                          "onward_keep: expected one call, before the first onward_next, in a task "
                          "without protected arrays");

@@ -195,25 +195,37 @@ void shards_drop(struct onward *ow)
         drop(&ow->state->protected[i].incoming);
 }
 
+static void take_incoming(struct onward *ow, uint32_t index)
+{
+    struct protected_array *array = &ow->state->protected[index];
+    drop(&array->held);
+    array->held = array->incoming;
+    array->incoming = NULL;
+    ow->arrays[index].data = array->held ? array->held->data : NULL;
+    ow->arrays[index].slabs = array->held ? array->held->slabs : NULL;
+    ow->arrays[index].slab_count = array->held ? array->held->slab_count : 0;
+}
+
 void shards_commit(struct onward *ow)
 {
-    for (uint32_t i = 0; i < ow->array_count; i++) {
-        struct protected_array *array = &ow->state->protected[i];
-        if (!ow->arrays[i].sharded)
-            continue;
-        drop(&array->held);
-        array->held = array->incoming;
-        array->incoming = NULL;
-        ow->arrays[i].data = array->held ? array->held->data : NULL;
-        ow->arrays[i].slabs = array->held ? array->held->slabs : NULL;
-        ow->arrays[i].slab_count = array->held ? array->held->slab_count : 0;
-    }
+    for (uint32_t i = 0; i < ow->array_count; i++)
+        if (ow->arrays[i].sharded)
+            take_incoming(ow, i);
+}
+
+int shards_replace(struct onward *ow, uint32_t index, int rank, int size)
+{
+    uint64_t slabs = 0;
+    drop(&ow->state->protected[index].held);
+    int code = lay_out(ow, index, rank, size, &slabs);
+    take_incoming(ow, index);
+    return code;
 }
 
 void shards_release(struct onward *ow)
 {
     shards_drop(ow);
-    for (uint32_t i = 0; i < ow->array_count; i++)
+    for (uint32_t i = 0; i < ONWARD_MAX_ARRAYS; i++)
         drop(&ow->state->protected[i].held);
 }
 

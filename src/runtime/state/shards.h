@@ -34,6 +34,8 @@ void shards_want(const struct onward *ow, uint32_t index, struct checkpoint_arra
  * shards_drop discards the incoming parts instead. */
 void shards_commit(struct onward *ow);
 void shards_drop(struct onward *ow);
+/* Frees one array's held part, and then allocates another. Errors as for shards_lay_out. */
+int shards_replace(struct onward *ow, uint32_t index, int rank, int size);
 void shards_release(struct onward *ow);
 
 /* Returns the bytes of an array that this worker holds: its part, or all of a replicated array. */

@@ -14,10 +14,12 @@
 enum { REMOVAL_CHECK_NS = 20000000, WATCHED_STEPS = 6 };
 
 /* The program itself keeps an ONWARD_ATOMIC array consistent. A sharded array has no single-step
- * state to go back to. */
+ * state to go back to. With read-only arrays, a loss can discard step 0 after the program has left
+ * it. */
 static bool has_no_slots(const struct onward *ow, uint32_t array)
 {
-    return ow->state->protected[array].flags & (ONWARD_ATOMIC | ONWARD_SHARDED);
+    return ow->state->protected[array].flags &
+           (ONWARD_SHARDED | (read_only_any(ow) ? 0 : ONWARD_ATOMIC));
 }
 
 bool slots_have_all(const struct onward *ow)

@@ -28,7 +28,7 @@ static int check_name(struct onward *ow, const char *call, const char *name)
     if (!name || !*name || strlen(name) >= ONWARD_MAX_NAME_BYTES)
         return error_set(&ow->error, ONWARD_ERR_ARGUMENT, "%s: the name has to have 1 to %d bytes",
                          call, ONWARD_MAX_NAME_BYTES - 1);
-    for (uint32_t i = 0; i < ow->array_count; i++)
+    for (uint32_t i = 0; i < ONWARD_MAX_ARRAYS; i++)
         if (strcmp(ow->arrays[i].name, name) == 0)
             return error_set(&ow->error, ONWARD_ERR_ARGUMENT, "%s: '%s' is protected already", call,
                              name);
@@ -40,7 +40,7 @@ static int check_array(struct onward *ow, const char *call, const char *name, ui
     if (ow->role.epoch > 0)
         return error_set(&ow->error, ONWARD_ERR_ORDER, "%s: '%s' comes after the first onward_next",
                          call, name ? name : "(null)");
-    if (ow->array_count == ONWARD_MAX_ARRAYS)
+    if (ow->array_count == read_only_first(ow))
         return error_set(&ow->error, ONWARD_ERR_LIMIT, "%s: more than %d arrays", call,
                          ONWARD_MAX_ARRAYS);
     if (bytes == 0)
@@ -51,17 +51,15 @@ static int check_array(struct onward *ow, const char *call, const char *name, ui
     return check_name(ow, call, name);
 }
 
-static struct checkpoint_array *add_array(struct onward *ow, const char *name, void *data,
-                                          enum onward_type type, int ndims, const uint64_t *dims)
+static void set_array(struct checkpoint_array *array, const char *name, void *data,
+                      enum onward_type type, int ndims, const uint64_t *dims)
 {
-    struct checkpoint_array *array = &ow->arrays[ow->array_count++];
     memset(array, 0, sizeof *array);
     strcpy(array->name, name);
     array->type = type;
     array->ndims = ndims;
     memcpy(array->dims, dims, (size_t)ndims * sizeof *dims);
     array->data = data;
-    return array;
 }
 
 static int protect(struct onward *ow, const char *name, void *data, enum onward_type type,
@@ -82,7 +80,7 @@ static int protect(struct onward *ow, const char *name, void *data, enum onward_
                          name, flags);
     ow->state->protected[ow->array_count] =
         (struct protected_array){.bytes = bytes, .flags = flags, .pointer = pointer};
-    add_array(ow, name, data, type, ndims, dims);
+    set_array(&ow->arrays[ow->array_count++], name, data, type, ndims, dims);
     return ONWARD_OK;
 }
 
@@ -165,7 +163,7 @@ static int allocate(struct onward *ow, const char *name, enum onward_type type, 
                          (unsigned long long)bytes, name);
     *array = (int)ow->array_count;
     ow->state->protected[ow->array_count] = made;
-    add_array(ow, name, made.initial, type, ndims, dims);
+    set_array(&ow->arrays[ow->array_count++], name, made.initial, type, ndims, dims);
     return ONWARD_OK;
 }
 
@@ -176,17 +174,25 @@ int onward_alloc(struct onward *ow, const char *name, enum onward_type type, int
                          allocate(ow, name, type, ndims, dims, flags, array));
 }
 
-static int shard(struct onward *ow, const char *name, enum onward_type type, int ndims,
-                 const uint64_t *dims, onward_layout *layout, void *context, int *array)
+static int shard(struct onward *ow, bool is_read_only, const char *name, enum onward_type type,
+                 int ndims, const uint64_t *dims, onward_layout *layout, void *context, int *array)
 {
+    const char *call = is_read_only ? "onward_shard_read_only" : "onward_shard";
     uint64_t bytes = array_bytes(type, ndims, dims);
-    int code = check_array(ow, "onward_shard", name, array && layout ? bytes : 0);
+    int code = check_array(ow, call, name, array && layout ? bytes : 0);
     if (code != ONWARD_OK)
         return code;
-    *array = (int)ow->array_count;
-    ow->state->protected[ow->array_count] =
-        (struct protected_array){.flags = ONWARD_SHARDED, .layout = layout, .context = context};
-    add_array(ow, name, NULL, type, ndims, dims)->sharded = true;
+    if (is_read_only && (ow->kept || ow->options.service))
+        return error_set(&ow->error, ONWARD_ERR_ORDER,
+                         "%s: '%s': expected a task without onward_keep or a service", call, name);
+    *array =
+        (int)(is_read_only ? ONWARD_MAX_ARRAYS - ++ow->state->read_only.count : ow->array_count++);
+    ow->state->protected[*array] = (struct protected_array){.bytes = is_read_only ? bytes : 0,
+                                                            .flags = ONWARD_SHARDED,
+                                                            .layout = layout,
+                                                            .context = context};
+    set_array(&ow->arrays[*array], name, NULL, type, ndims, dims);
+    ow->arrays[*array].sharded = true;
     return ONWARD_OK;
 }
 
@@ -194,12 +200,27 @@ int onward_shard(struct onward *ow, const char *name, enum onward_type type, int
                  const uint64_t *dims, onward_layout *layout, void *context, int *array)
 {
     return refusals_note(ow, REFUSED_ARRAY, name,
-                         shard(ow, name, type, ndims, dims, layout, context, array));
+                         shard(ow, false, name, type, ndims, dims, layout, context, array));
+}
+
+int onward_shard_read_only(struct onward *ow, const char *name, enum onward_type type, int ndims,
+                           const uint64_t *dims, onward_layout *layout, void *context, int *array)
+{
+    return refusals_note(ow, REFUSED_ARRAY, name,
+                         shard(ow, true, name, type, ndims, dims, layout, context, array));
+}
+
+void onward_prefer_sizes(struct onward *ow, bool (*is_good)(void *context, int size), void *context)
+{
+    ow->state->avoided_sizes = (struct lineup_sizes){0};
+    for (uint32_t size = 1; size <= LINEUP_MOST_LISTED && size <= ow->options.subtask_count; size++)
+        if (is_good && !is_good(context, (int)size))
+            lineup_sizes_add(&ow->state->avoided_sizes, size);
 }
 
 void *onward_part(const struct onward *ow, int array, uint64_t *count)
 {
-    bool is_there = array >= 0 && (uint32_t)array < ow->array_count;
+    bool is_there = array >= 0 && array < ONWARD_MAX_ARRAYS;
     const struct array_part *held = is_there ? ow->state->protected[array].held : NULL;
     if (count)
         *count = held ? held->elements : 0;

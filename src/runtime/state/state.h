@@ -5,6 +5,7 @@
 #include "runtime/state/copies.h"
 #include "runtime/state/held.h"
 #include "runtime/state/own_state.h"
+#include "runtime/state/read_only.h"
 #include "runtime/state/slots.h"
 
 struct array_part; /* shards.h */
@@ -37,8 +38,10 @@ struct state {
     struct unread unread;
     struct copies copies;
     struct own_state own;
+    struct read_only read_only;
+    struct lineup_sizes avoided_sizes; /* see onward_prefer_sizes */
 };
-/* Returns the size of a replicated array, or 0 for a sharded one. */
+/* Returns the size of a replicated or read-only array, or 0 for another sharded one. */
 uint64_t state_array_bytes(const struct onward *ow, uint32_t index);
 /* Takes the present addresses of the arrays of ONWARD_BY_POINTER. */
 void state_follow_pointers(struct onward *ow);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "runtime/state/read_only.h"
 #include "runtime/state/shards.h"
 #include "runtime/verify/verify_parts.h"
 
@@ -51,7 +52,7 @@ int verify_create(struct onward *ow)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to verify the steps");
     ow->verify->every = every;
     ow->verify->is_by_lineup = ow->options.fixed_ranks > 0; /* a doubled step has other ranks */
-    ow->verify->copy.step = -1;
+    ow->verify->copy.step = ow->verify->reached_step = -1;
     ow->verify->processor = verify_processor("/proc/cpuinfo");
     return ONWARD_OK;
 }
@@ -80,9 +81,10 @@ enum verify_way verify_fail(struct onward *ow)
     return VERIFY_WAIT;
 }
 
+/* Repeated steps have other ranks, and read-only parts do not follow those. */
 bool verify_is_on(const struct onward *ow)
 {
-    return ow->verify && !ow->verify->lacks_room && ow->array_count > 0;
+    return ow->verify && !ow->verify->lacks_room && ow->array_count > 0 && !read_only_any(ow);
 }
 
 void verify_opened(struct onward *ow)
@@ -90,6 +92,8 @@ void verify_opened(struct onward *ow)
     struct verify *verify = ow->verify;
     if (!verify || ow->role.rank < 0)
         return;
+    if (read_only_any(ow) && verify->every != RHYTHM_AUTO && ow->role.rank == 0)
+        worker_note_warning(ow, "--verify has no effect on a task with read-only arrays");
     verify->home = ow->role;
     verify->orders.count = 0;
     verify->wrong.member = 0;

@@ -232,3 +232,14 @@ void onward_give_up(struct onward *ow, int code, const char *text)
     snprintf(ending->give_up_text, sizeof ending->give_up_text, "%s", text);
     ending_tell_give_up(ow, INT64_MAX);
 }
+
+/* The controller may be a worker that waits for this one, so a change has to carry the text. */
+void onward_fail(struct onward *ow, const char *text)
+{
+    if (!transport_can_change(ow->transport)) {
+        onward_give_up(ow, ONWARD_ERR_GAVE_UP, text);
+        return;
+    }
+    refusals_note_end(ow, text);
+    transport_interrupt(ow->transport);
+}

@@ -153,6 +153,22 @@ START_TEST(sum_never_depends_on_the_split)
 }
 END_TEST
 
+START_TEST(avoided_sizes_give_way_to_the_minimum)
+{
+    struct lineup_sizes avoided = {0}, more = {0};
+    lineup_sizes_add(&avoided, 65);
+    lineup_sizes_add(&more, 64);
+    lineup_sizes_add(&more, LINEUP_MOST_LISTED);
+    lineup_sizes_join(&avoided, &more);
+    ck_assert_uint_eq(lineup_preferred_size(&avoided, 1, 66), 66);
+    ck_assert_uint_eq(lineup_preferred_size(&avoided, 1, 65), 63);
+    ck_assert_uint_eq(lineup_preferred_size(&avoided, 64, 65), 65);
+    ck_assert_uint_eq(lineup_preferred_size(NULL, 1, 65), 65);
+    ck_assert_uint_eq(lineup_preferred_size(&avoided, 1, 4096), 4095);
+    ck_assert_uint_eq(lineup_preferred_size(&avoided, 1, 4097), 4097);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core lineup");
@@ -163,6 +179,7 @@ int main(void)
     tcase_add_loop_test(cases, cover_is_maximal_and_canonical, 0,
                         sizeof(covers) / sizeof(covers[0]));
     tcase_add_test(cases, cover_has_no_gaps);
+    tcase_add_test(cases, avoided_sizes_give_way_to_the_minimum);
     tcase_add_loop_test(cases, sum_never_depends_on_the_split, 1, 41);
     suite_add_tcase(suite, cases);
     return run_suite(suite);

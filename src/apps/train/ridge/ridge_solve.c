@@ -8,6 +8,15 @@
 #include "apps/train/ridge/ridge_state.h"
 #include "base/pages.h"
 
+/* Silences ScaLAPACK's error handler. `info` carries the same error, and after a loss the message
+ * would be garbage. */
+__attribute__((visibility("default"))) void pxerbla_(const int *context, const char *routine,
+                                                     const int *info, size_t routine_size);
+void pxerbla_(const int *context, const char *routine, const int *info, size_t routine_size)
+{
+    (void)context, (void)routine, (void)info, (void)routine_size;
+}
+
 /* Copies of this worker's parts of Z'Z and Z'Y, for ScaLAPACK to overwrite. */
 struct copies {
     double *matrix, *solution;
@@ -82,7 +91,7 @@ static int factor_and_solve(struct ridge *ridge, const struct copies *copies, in
                             struct error *error)
 {
     if (!ridge->grid) {
-        int code = grid_open(ridge->role.comm, &ridge->grid, error);
+        int code = grid_open(ridge->role.comm, ridge->grid_rows, &ridge->grid, error);
         if (code != ONWARD_OK)
             return code;
     }
