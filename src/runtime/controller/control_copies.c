@@ -6,10 +6,15 @@
 
 #include "core/copyset.h"
 #include "runtime/controller/control.h"
+#include "runtime/member/lost_hosts.h"
 
 /* This bit in a holder number marks a partner copy, sent from another host. The other bits are the
  * candidate rank. copyset prefers the lowest number, so a worker's own copy wins. */
 #define SENT_HERE 0x80000000u
+
+/* The members can see a crashed host's connections close before the launcher calls that host lost.
+ * So the controller waits for up to VERDICT_NS before it takes a host for living. */
+enum { VERDICT_NS = 250000000, LOOK_NS = 2000000 };
 
 static uint32_t holder_at(uint32_t rank, bool is_partner)
 {
@@ -79,30 +84,50 @@ static uint32_t leave_out_unread(const struct change_report *reports, int count,
     return total;
 }
 
-static const char *find_unlisted_host(const struct onward *ow, const struct change_report *reports,
-                                      int count)
+/* Returns {HOST: true} for the hosts that had a worker, and have nobody to list their copies. */
+static json_t *find_unlisted_hosts(const struct onward *ow, const struct change_report *reports,
+                                   int count)
 {
-    const char *host = NULL;
-    json_t *listed = json_object();
+    json_t *hosts = json_object();
+    for (uint32_t i = 0; i < ow->seats.count; i++)
+        if (ow->seats.list[i].rank >= 0)
+            json_object_set_new_nocheck(hosts, ow->seats.list[i].host, json_true());
     for (int i = 0; i < count; i++)
         if (!reports[i].dedicated)
-            json_object_set_new_nocheck(listed, reports[i].host, json_true());
-    for (uint32_t i = 0; i < ow->seats.count && !host; i++)
-        if (ow->seats.list[i].rank >= 0 && !json_object_get(listed, ow->seats.list[i].host))
-            host = ow->seats.list[i].host;
-    json_decref(listed);
-    return host;
+            json_object_del(hosts, reports[i].host);
+    return hosts;
+}
+
+/* The copies on a lost host are gone, so no new start is made for them. */
+static void forget_lost_hosts(struct onward *ow)
+{
+    json_t *hosts = ow->control->copies.unlisted_hosts, *own_names = control_host_names(), *value;
+    const char *name;
+    void *next;
+    json_object_foreach(own_names, name, value) if (json_is_string(value) &&
+                                                    lost_hosts_include(ow->lost_hosts, name))
+        json_object_del(hosts, json_string_value(value));
+    json_object_foreach_safe(hosts, next, name, value) if (lost_hosts_include(ow->lost_hosts, name))
+        json_object_del(hosts, name);
+    json_decref(own_names);
 }
 
 /* Without a launcher the next start is left to a person, so only step 0 is worth an end. */
-bool control_needs_unlisted_host(const struct onward *ow, int64_t step)
+bool control_needs_unlisted_host(struct onward *ow, int64_t step)
 {
-    const struct control *control = ow->control;
-    const struct controller_policy *policy = controller_get_policy(control->core);
-    int64_t copied = control->copies.copied_step >= 0 ? control->copies.copied_step
-                                                      : controller_best_step(control->core);
-    return control->copies.unlisted_host && policy->sharded && ow->options.fixed_ranks <= 0 &&
-           step < copied && (policy->can_relaunch || step == 0);
+    struct control_copies *copies = &ow->control->copies;
+    const struct controller *core = ow->control->core;
+    int64_t copied = copies->copied_step >= 0 ? copies->copied_step : controller_best_step(core);
+    if (!copies->are_on_hosts || step >= copied ||
+        (step > 0 && !controller_get_policy(core)->can_relaunch))
+        return false;
+    for (;; sleep_ns(LOOK_NS)) {
+        forget_lost_hosts(ow);
+        if (json_object_size(copies->unlisted_hosts) == 0)
+            return false;
+        if (!ow->lost_hosts || clock_ns() >= copies->verdict_ns)
+            return true;
+    }
 }
 
 void control_end_for_unlisted_host(struct onward *ow)
@@ -113,20 +138,35 @@ void control_end_for_unlisted_host(struct onward *ow)
         !control_needs_unlisted_host(ow, control->opened.step))
         return;
     snprintf(text, sizeof text,
-             "only a new start can read the newest copies, since host %.64s has no worker left",
-             control->copies.unlisted_host);
+             "host %.64s has no worker left, so only a new start can read the newest copies",
+             json_object_iter_key(json_object_iter(control->copies.unlisted_hosts)));
     control_end(ow, ONWARD_ERR_TOO_FEW, text);
+}
+
+/* With a launcher, the core itself asks for a new start if replicated state is only on the hosts.
+ */
+static void note_reach(struct onward *ow, const struct change_report *reports, int count)
+{
+    struct control_copies *copies = &ow->control->copies;
+    bool has_launcher = controller_get_policy(ow->control->core)->can_relaunch;
+    json_decref(copies->unlisted_hosts);
+    copies->unlisted_hosts = find_unlisted_hosts(ow, reports, count);
+    copies->verdict_ns = clock_ns() + VERDICT_NS;
+    copies->copied_step = -1;
+    copies->are_on_hosts = false;
+    for (int i = 0; i < count && ow->options.fixed_ranks <= 0; i++) {
+        copies->are_on_hosts |=
+            reports[i].sharded || (reports[i].fate == FATE_KEPT && !has_launcher);
+        if (reports[i].copied_step > copies->copied_step)
+            copies->copied_step = reports[i].copied_step;
+    }
 }
 
 int control_take_copies(struct onward *ow, const struct change_report *reports, int count,
                         const struct copy_id *lists, uint32_t list_count)
 {
     struct control *control = ow->control;
-    control->copies.unlisted_host = find_unlisted_host(ow, reports, count);
-    control->copies.copied_step = -1;
-    for (int i = 0; i < count; i++)
-        if (reports[i].copied_step > control->copies.copied_step)
-            control->copies.copied_step = reports[i].copied_step;
+    note_reach(ow, reports, count);
     free(control->copies.list);
     control->copies.count = 0;
     control->copies.list = calloc((size_t)list_count + 1, sizeof *control->copies.list);
@@ -217,7 +257,8 @@ void control_tell_copies(const struct onward *ow, json_t *event)
 
 /* Only the newest held incarnation counts: an older copy comes from a host that was cut off while
  * the task continued. For the same reason, an incarnation older than the newest checkpoint's does
- * not count. */
+ * not count. Copies of this incarnation count only once no member has the state, since a worker
+ * that was removed for wrong bits leaves one too. */
 int64_t control_held_incarnation(const struct onward *ow, const struct change_report *reports,
                                  int count)
 {
@@ -225,6 +266,9 @@ int64_t control_held_incarnation(const struct onward *ow, const struct change_re
     for (int i = 0; i < count; i++)
         if (reports[i].held.step >= 0 && reports[i].held.incarnation > newest)
             newest = reports[i].held.incarnation;
+    for (int i = 0; i < count && newest == ow->run.incarnation; i++)
+        if (reports[i].clean && reports[i].complete_step >= 0)
+            return 0;
     return newest >= control_saved_incarnation(ow) ? newest : 0;
 }
 
@@ -243,4 +287,5 @@ bool control_chosen_copy(const struct onward *ow, struct copy_id *copy)
 void control_release_copies(struct onward *ow)
 {
     free(ow->control->copies.list);
+    json_decref(ow->control->copies.unlisted_hosts);
 }

@@ -11,10 +11,12 @@ struct control_copies {
     /* All shard copies. After the choice, the first `count` are those of the newest complete state.
      */
     struct copyset_entry *list;
-    uint32_t count;            /* 0: there is none */
-    uint32_t listed_count;     /* with the copies behind the chosen ones */
-    const char *unlisted_host; /* has lost all who could list its copies; NULL: there is none */
-    int64_t copied_step;       /* the newest that a worker has reported; -1: none is left */
+    uint32_t count;         /* 0: there is none */
+    uint32_t listed_count;  /* with the copies behind the chosen ones */
+    bool are_on_hosts;      /* a new start could read the state there */
+    json_t *unlisted_hosts; /* have lost all who could list their copies */
+    int64_t verdict_ns;     /* until when such a host may still turn out to be lost */
+    int64_t copied_step;    /* the newest that a worker has reported; -1: none is left */
 };
 
 /* Takes the concatenated copy lists of all members. Call this before control_decide. */
@@ -23,8 +25,8 @@ int control_take_copies(struct onward *ow, const struct change_report *reports, 
 /* Chooses the newest sharded state that can be assembled from the listed copies. */
 void control_choose_copies(struct onward *ow);
 /* Returns whether the task must end instead of going back to `step`, because only a new start can
- * read the copies on a host without members. */
-bool control_needs_unlisted_host(const struct onward *ow, int64_t step);
+ * read the copies on a living host without members. May wait for a quarter of a second. */
+bool control_needs_unlisted_host(struct onward *ow, int64_t step);
 /* Ends the task if that holds for the lineup that the core has opened. */
 void control_end_for_unlisted_host(struct onward *ow);
 /* A fixed rank may have moved to its partner's host. This chooses the copy there, once the seats

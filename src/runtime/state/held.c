@@ -66,16 +66,26 @@ static void note_problem(void *context, const struct error *problem)
         worker_note_warning(context, problem->text);
 }
 
-/* The search also detects another program's copies. */
+/* The search also detects another program's copies.
+ *
+ * A spawned member looks for the slots of dead workers, in case none has survived. A launcher
+ * restarts mpirun for that instead, which reaches all hosts. */
 void held_find(struct onward *ow)
 {
     uint64_t bytes[ONWARD_MAX_ARRAYS];
     struct local_id id = slots_local_id(ow, bytes);
     struct held *held = &ow->state->held;
     struct error error;
-    if (held->is_sought || ow->array_count == 0)
+    if (held->is_sought || ow->array_count == 0 || (ow->spawned && getenv("ONWARD_INCARNATION")))
         return;
     held->is_sought = true;
+    if (ow->spawned) { /* Another newcomer's file may be half made, so problems do not count. */
+        id.incarnation++;
+        local_find(&id, NULL, NULL, NULL, &held->copy, NULL);
+        if (held->copy && local_copy_id(held->copy).incarnation != ow->run.incarnation)
+            held_forget(ow);
+        return;
+    }
     if (local_find(&id, note_problem, ow, handle_await_disk, &held->copy, &error) != ONWARD_OK)
         worker_note_warning(ow, error.text);
     if (unread_text(ow, NULL)[0])
