@@ -42,12 +42,13 @@ static void need(int is_fine, const char *what)
 
 static struct share share_of(const int *descriptor)
 {
+    const int block = BLOCK, first = 0;
     struct share share;
     Cblacs_gridinfo(descriptor[CONTEXT], &share.count[0], &share.count[1], &share.index[0],
                     &share.index[1]);
     for (int d = 0; d < 2; d++)
-        share.extent[d] = numroc_(&descriptor[ROWS + d], &(int){BLOCK}, &share.index[d], &(int){0},
-                                  &share.count[d]);
+        share.extent[d] =
+            numroc_(&descriptor[ROWS + d], &block, &share.index[d], &first, &share.count[d]);
     return share;
 }
 
@@ -105,7 +106,8 @@ static double *work_memory(size_t count)
 {
     static double *memory;
     free(memory);
-    need((memory = calloc(count + 1, sizeof *memory)) != NULL, "allocate work memory");
+    memory = calloc(count + 1, sizeof *memory);
+    need(memory != NULL, "allocate work memory");
     return memory;
 }
 
