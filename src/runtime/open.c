@@ -4,12 +4,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/job_step.h"
 #include "base/message.h"
 #include "base/resident.h"
+#include "base/slurm_step.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/deferred_signals.h"
 #include "runtime/member/fault.h"
 #include "runtime/member/marks.h"
+#include "runtime/member/mpirun_status.h"
 #include "runtime/member/options.h"
 #include "runtime/member/watchdog.h"
 #include "runtime/state/kept.h"
@@ -80,24 +83,45 @@ static int share_news(struct onward *ow, int code)
     ow->run = news->run;
     ow->error = news->error;
     free(news);
+    if (!(ow->options.end_time_s > 0))
+        ow->options.end_time_s = ow->run.job_end_s;
+    if (code == ONWARD_OK && !*ow->options.task) /* The controller has chosen the name. */
+        code = options_name_task(&ow->options, strrchr(ow->run.path, '/') + 1, &ow->error);
     return code;
+}
+
+/* Returns how to start a program that srun has started directly, or NULL for any other start. */
+static const char *advise_against_srun(void)
+{
+    if (!slurm_is_in_step() || getenv("OMPI_COMM_WORLD_SIZE"))
+        return NULL;
+    return getenv(JOB_STEP_VARIABLE)
+               ? "onward srun has not seen this program behind its wrapper: expected `onward srun "
+                 "--elastic'"
+               : "srun cannot start a program with onward.h: expected `onward srun', with the same "
+                 "arguments";
 }
 
 static int check_start(struct onward *ow)
 {
     struct error *error = &ow->error;
+    const char *advice = advise_against_srun();
     if (!ow->spawned && transport_size(ow->transport) < 2)
-        return error_set(error, ONWARD_ERR_INPUT,
-                         "1 process was started, expected at least 2: rank 0 is the controller, "
-                         "the others are workers (mpirun -n 2 or more)");
+        return error_set(
+            error, ONWARD_ERR_INPUT, "%s",
+            advice ? advice
+                   : "1 process was started, expected at least 2: rank 0 is the controller, "
+                     "the others are workers (mpirun -n 2 or more)");
     bool is_launched = getenv("ONWARD_INCARNATION") != NULL; /* a launcher can restart the task */
     if (ow->options.wants_ft && !is_launched && !transport_has_fault_tolerance(ow->transport))
-        return error_set(error, ONWARD_ERR_NO_FAULT_TOLERANCE,
-                         "MPI runs without fault tolerance; start with mpirun --with-ft ulfm");
+        return error_set(
+            error, ONWARD_ERR_NO_FAULT_TOLERANCE, "%s",
+            advice ? advice : "MPI runs without fault tolerance; start with mpirun --with-ft ulfm");
     int code = fault_open(ow);
     if (code == ONWARD_OK)
         code = control_check_pace(error);
-    return code == ONWARD_OK ? rundir_check_task(ow->options.task, error) : code;
+    return code == ONWARD_OK && *ow->options.task ? rundir_check_task(ow->options.task, error)
+                                                  : code;
 }
 
 /* Makes Open MPI look up every peer's address now, by sending each a message. A later look-up would
@@ -160,6 +184,7 @@ static int prepare(struct onward *ow, const struct onward_options *options, size
 
 static void release(struct onward *ow)
 {
+    mpirun_status_close();
     step_errors_close();
     worker_checkpoint_release(ow); /* may block, so the watchdog must still exist */
     control_destroy(ow);
@@ -242,8 +267,10 @@ int onward_open_sized(MPI_Comm base, const struct onward_options *options, size_
         release(ow);
         return code;
     }
-    if (!getenv("ONWARD_INCARNATION"))
+    if (!getenv("ONWARD_INCARNATION")) {
+        mpirun_status_guard();
         deferred_signals_catch_stop();
+    }
     leave_watch_finalize(ow);
     step_errors_open(ow);
     if (!ow->spawned && transport_has_fault_tolerance(ow->transport))

@@ -9,4 +9,6 @@ libbase_la_SOURCES += \
 	src/base/process/detached.c \
 	src/base/process/detached.h \
 	src/base/process/descendants.c \
-	src/base/process/descendants.h
+	src/base/process/descendants.h \
+	src/base/process/own_job.c \
+	src/base/process/own_job.h

@@ -3,12 +3,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/process/own_job.h"
 #include "base/say.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/handle.h"
 #include "runtime/member/options.h"
-#include "store/inputs/inputs.h"
+#include "store/inputs/unnamed_task.h"
 #include "store/rundir/rundir_completion.h"
 
 enum { CLAIM_POLL_NS = 1000000 };
@@ -32,8 +34,9 @@ static void add_command_line(struct inputs *inputs)
     fclose(file);
 }
 
-static struct inputs *collect(const struct onward *ow)
+static struct inputs *collect(const void *context)
 {
+    const struct onward *ow = context;
     const struct task_kind *kind = task_kind_named(ow->options.program);
     const char *lines = getenv(INPUTS_LINES_VARIABLE);
     struct inputs *inputs = inputs_create(kind->member ? kind->name : "run", NULL);
@@ -189,7 +192,7 @@ static int install_control(struct onward *ow, struct controller *core, bool crea
     return ONWARD_OK;
 }
 
-int control_create(struct onward *ow)
+static int create_named(struct onward *ow)
 {
     const char *incarnation = getenv("ONWARD_INCARNATION"); /* set by the launcher */
     struct controller_policy policy = options_policy(&ow->options);
@@ -216,6 +219,25 @@ int control_create(struct onward *ow)
                             transport_size(ow->transport), "inject", ow->options.inject));
     control_keep_inputs(ow);
     return ONWARD_OK;
+}
+
+/* onward-farm and onward-gang have found their files by the plain name already. */
+int control_create(struct onward *ow)
+{
+    struct unnamed_task task = {ow->options.directory, collect, ow, true, "task", -1};
+    bool is_named = *ow->options.task != '\0';
+    if (!getenv("ONWARD_INCARNATION") && !(ow->options.end_time_s > 0))
+        ow->options.end_time_s = ow->run.job_end_s = own_job_end_time_s();
+    int code = is_named || task_kind_named(ow->options.program)->starts_commands
+                   ? ONWARD_OK
+                   : unnamed_task_choose(&task, &ow->error);
+    if (code == ONWARD_OK && !is_named)
+        code = options_name_task(&ow->options, task.name, &ow->error);
+    if (code == ONWARD_OK)
+        code = create_named(ow);
+    if (task.reservation >= 0)
+        close(task.reservation);
+    return code;
 }
 
 int control_take_over(struct onward *ow)

@@ -1,15 +1,20 @@
 /* deferred_signals.c - see deferred_signals.h. */
+#define _GNU_SOURCE 1 /* dladdr */
 #include "runtime/member/deferred_signals.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "base/shield.h"
+#include "runtime/member/mpirun_status.h"
 
 /* A task that stops begins no step once both have passed. */
 enum { DELAY_STEPS = 8 };
@@ -84,6 +89,7 @@ static void defer_stop(int number)
     first_s = first_s > 0 ? first_s : clock_now_s();
     defer(number);
     sem_post(&stops);
+    mpirun_status_allow(); /* An mpirun that ends its ranks has a status of its own. */
     if (clock_now_s() > first_s + same_stop_s && signal(number, SIG_DFL) != SIG_ERR)
         raise(number);
 }
@@ -95,10 +101,20 @@ static void release_stop(void)
         signal(SIGTERM, SIG_DFL);
 }
 
+/* The libraries of PSM, which libfabric may load, install a handler that only calls exit(1). */
+static bool is_programs_own(const struct sigaction *action)
+{
+    Dl_info place;
+    if (action->sa_handler == SIG_DFL)
+        return false;
+    return dladdr((void *)(uintptr_t)action->sa_handler, &place) == 0 || !place.dli_fname ||
+           !(strstr(place.dli_fname, "/libinfinipath.so") || strstr(place.dli_fname, "/libpsm"));
+}
+
 void deferred_signals_catch_stop(void)
 {
     struct sigaction before;
-    if (is_open || sigaction(SIGTERM, NULL, &before) != 0 || before.sa_handler != SIG_DFL)
+    if (is_open || sigaction(SIGTERM, NULL, &before) != 0 || is_programs_own(&before))
         return;
     pthread_atfork(NULL, NULL, release_stop); /* Without it, a child needs a second signal. */
     catches_stop = true;

@@ -13,6 +13,8 @@ libruntime_la_SOURCES += \
 	src/runtime/member/marks.c \
 	src/runtime/member/marks.h \
 	src/runtime/member/messages.h \
+	src/runtime/member/mpirun_status.c \
+	src/runtime/member/mpirun_status.h \
 	src/runtime/member/occupant.h \
 	src/runtime/member/options.c \
 	src/runtime/member/options.h \

@@ -39,6 +39,7 @@ struct run_place {
     char path[4096];     /* of the run directory */
     uint64_t number;     /* of the run directory, the same in each incarnation */
     int64_t incarnation; /* 0: not known yet */
+    double job_end_s;    /* without a launcher: the job's time limit since 1970, or 0 */
 };
 
 /* The controller's result of opening the run directory, sent to each member in onward_open. */

@@ -147,6 +147,10 @@ int options_take(struct onward_options *options, const struct onward_options *gi
     options->size = sizeof *options;
     scratch = *options;
     int code = settings_read_environment(&scratch, error);
+    if (getenv("ONWARD_INCARNATION")) { /* The launcher waits in the run directory of its choice. */
+        options->task = scratch.task;
+        options->directory = scratch.directory;
+    }
     if (code == ONWARD_OK)
         code = take_steps(options, error);
     if (code == ONWARD_OK)
@@ -167,7 +171,7 @@ static char *copy(const char *text)
 
 int options_own(struct onward_options *options, struct error *error)
 {
-    options->task = copy(options->task && *options->task ? options->task : "task");
+    options->task = copy(options->task);
     options->directory = copy(options->directory);
     options->local_directory =
         copy(options->local_directory && *options->local_directory ? options->local_directory
@@ -181,6 +185,16 @@ int options_own(struct onward_options *options, struct error *error)
         options_release(options);
         return error_set(error, ONWARD_ERR_MEMORY, "no memory for the options");
     }
+    return ONWARD_OK;
+}
+
+int options_name_task(struct onward_options *options, const char *name, struct error *error)
+{
+    char *task = copy(name);
+    if (!task)
+        return error_set(error, ONWARD_ERR_MEMORY, "no memory for the task's name");
+    free((char *)options->task);
+    options->task = task;
     return ONWARD_OK;
 }
 

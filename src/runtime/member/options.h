@@ -16,6 +16,8 @@ int options_take(struct onward_options *options, const struct onward_options *gi
 /* options_own replaces the borrowed strings with copies, never NULL. options_release frees them. */
 int options_own(struct onward_options *options, struct error *error);
 void options_release(struct onward_options *options);
+/* Replaces the name of owned options. It is "" until the controller has chosen one for the user. */
+int options_name_task(struct onward_options *options, const char *name, struct error *error);
 /* Returns the silence after which the launcher considers a member lost, or 0 without a launcher. */
 double options_detect_s(void);
 /* Returns how long a change waits for a member that receives state_bytes. This is the usual limit

@@ -1,5 +1,6 @@
 /* step_errors.c - see step_errors.h. */
 #include "runtime/worker/step_errors.h"
+#include "runtime/member/mpirun_status.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -73,6 +74,8 @@ static void on_abort(void *context, int status)
     const struct step_errors *errors = &ow->worker->errors;
     bool is_mistaken = errors->mistake_count > 0 && errors->mistake_step == ow->complete_step;
     fflush(NULL);
+    if ((status & 0xff) != 0 && (onward_ok(ow) || is_mistaken))
+        mpirun_status_allow_on_host();
     if (!ow->end.is_known && !ow->spawned)
         marks_ask_launcher(ow, onward_ok(ow) || is_mistaken ? NOTICE_ABORT : NOTICE_RESTART,
                            status);

@@ -8,4 +8,6 @@ libstore_la_SOURCES += \
 	src/store/inputs/inputs.h \
 	src/store/inputs/inputs_compare.c \
 	src/store/inputs/inputs_internal.h \
-	src/store/inputs/inputs_stored.c
+	src/store/inputs/inputs_stored.c \
+	src/store/inputs/unnamed_task.c \
+	src/store/inputs/unnamed_task.h

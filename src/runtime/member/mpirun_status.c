@@ -1,0 +1,157 @@
+/* mpirun_status.c - see mpirun_status.h. */
+#define _GNU_SOURCE 1 /* F_NOTIFY */
+#include "runtime/member/mpirun_status.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/background.h"
+#include "base/clock.h"
+#include "base/portable.h"
+#include "base/process.h"
+#include "store/io/file.h"
+
+enum { MOST_WRAPPERS = 8, RENEW_EVERY_MS = 3600 * 1000 };
+
+static struct {
+    char session[PATH_MAX], folder[PATH_MAX + 32], file[PATH_MAX + 64];
+    pid_t member; /* 0: nothing is guarded. A fork has another ID. */
+    int fifo;     /* The file is a FIFO. A byte in it asks this member to let mpirun go. */
+    int mpirun;   /* a pidfd, or -1 before Linux 5.3, where nothing is cleaned up */
+    struct background_task cleaner;
+} guard;
+static atomic_int request = -1; /* the folder's descriptor, which carries the request */
+
+/* Returns 0 below a daemon. A shell may stand between a rank and mpirun. */
+static pid_t find_mpirun(void)
+{
+    struct process process = {.parent = getppid()};
+    for (int i = 0; i < MOST_WRAPPERS && process_read(process.parent, &process); i++) {
+        if (process_is_called(process.pid, "prterun"))
+            return process.pid;
+        if (process_is_called(process.pid, "prted") || process_is_called(process.pid, "prte"))
+            break;
+    }
+    return 0;
+}
+
+static void remove_shared_memory(void)
+{
+    char line[PATH_MAX + 128];
+    FILE *maps = fopen("/proc/self/maps", "re");
+    while (maps && fgets(line, sizeof line, maps)) {
+        line[strcspn(line, "\n")] = '\0';
+        if (strstr(line, "/sm_segment."))
+            unlink(strchr(line, '/'));
+    }
+    if (maps)
+        fclose(maps);
+}
+
+static void remove_folder(void)
+{
+    mpirun_status_allow();
+    file_remove_tree(guard.folder);
+}
+
+/* Removes what the killed mpirun would have removed. Until then the file stays young, so that no
+ * cleaner of /tmp takes it. */
+static void clean_up(void *unused)
+{
+    struct pollfd events[] = {{guard.fifo, POLLIN, 0}, {guard.mpirun, POLLIN, 0}};
+    (void)unused;
+    while (poll(events, 2, RENEW_EVERY_MS) <= 0)
+        utimensat(AT_FDCWD, guard.file, NULL, 0);
+    bool has_killed = request >= 0 && access(guard.file, F_OK) != 0;
+    remove_folder();
+    if (!has_killed)
+        return;
+    remove_shared_memory();
+    file_remove_tree(guard.session);
+}
+
+static void close_descriptors(void)
+{
+    if (guard.fifo >= 0)
+        close(guard.fifo);
+    if (guard.mpirun >= 0)
+        close(guard.mpirun);
+}
+
+/* F_NOTIFY makes the caller the receiver of the signal, so F_SETOWN comes last. */
+static bool request_kill(pid_t mpirun)
+{
+    request = open(guard.folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return request >= 0 && fcntl(request, F_SETSIG, SIGKILL) == 0 &&
+           fcntl(request, F_NOTIFY, DN_DELETE) == 0 && fcntl(request, F_SETOWN, mpirun) == 0;
+}
+
+void mpirun_status_guard(void)
+{
+    char mark[32];
+    const char *session = getenv("PMIX_SERVER_TMPDIR");
+    pid_t mpirun = find_mpirun();
+    snprintf(mark, sizeof mark, ".%ld.", (long)mpirun); /* as in /tmp/prterun.HOST.PID.UID */
+    if (mpirun == 0 || !session || !strrchr(session, '/') || !strstr(strrchr(session, '/'), mark))
+        return;
+    snprintf(guard.session, sizeof guard.session, "%s", session);
+    snprintf(guard.folder, sizeof guard.folder, "%s/onward.%ld", guard.session, (long)getpid());
+    snprintf(guard.file, sizeof guard.file, "%s/unfinished", guard.folder);
+    bool is_made = mkdir(guard.folder, 0700) == 0 && mkfifo(guard.file, 0600) == 0;
+    guard.fifo = is_made ? open(guard.file, O_RDWR | O_NONBLOCK | O_CLOEXEC) : -1;
+    guard.mpirun = portable_pidfd_open(mpirun);
+    if (guard.fifo >= 0 && request_kill(mpirun) &&
+        background_begin(&guard.cleaner, BACKGROUND_NORMAL, clean_up, NULL, NULL) == ONWARD_OK) {
+        guard.member = getpid();
+        return;
+    }
+    remove_folder();
+    close_descriptors();
+}
+
+void mpirun_status_allow(void)
+{
+    int fd = atomic_exchange(&request, -1);
+    if (fd >= 0)
+        close(fd);
+}
+
+/* The FIFO of a dead member has no reader, and cannot be opened. */
+void mpirun_status_allow_on_host(void)
+{
+    static const double limit_s = 1, look_every_s = 0.005;
+    char pattern[PATH_MAX + 32];
+    glob_t files;
+    double end_s = clock_now_s() + limit_s;
+    snprintf(pattern, sizeof pattern, "%s/onward.*/unfinished", guard.session);
+    if (guard.member != getpid() || glob(pattern, 0, NULL, &files) != 0)
+        return;
+    for (char **file = files.gl_pathv; *file; file++) {
+        int fifo = open(*file, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+        if (fifo < 0)
+            continue;
+        bool is_asked = write(fifo, "", 1) == 1;
+        close(fifo);
+        while (is_asked && access(*file, F_OK) == 0 && clock_now_s() < end_s)
+            sleep_s(look_every_s);
+    }
+    globfree(&files);
+}
+
+void mpirun_status_close(void)
+{
+    if (guard.member != getpid())
+        return;
+    mpirun_status_allow();
+    if (write(guard.fifo, "", 1) == 1 || errno == EAGAIN) /* A full FIFO has woken the cleaner. */
+        background_end(&guard.cleaner);
+    close_descriptors();
+    guard.member = 0;
+}

@@ -1,0 +1,20 @@
+/* mpirun_status.h - keeps a plain mpirun from ending with status 0 while its task is unfinished.
+ *
+ * When PRRTE 3 misses a daemon, mpirun removes its session folder and exits with 0, all within a
+ * few milliseconds. Its own ranks get no signal, and a member that reacted would often be too late.
+ * So a member on mpirun's host puts a file into that folder, and has the kernel send SIGKILL to
+ * mpirun as the file is removed (F_NOTIFY of fcntl(2)). The request ends with the member's process.
+ */
+#ifndef RUNTIME_MEMBER_MPIRUN_STATUS_H
+#define RUNTIME_MEMBER_MPIRUN_STATUS_H
+
+/* Does nothing on another host than mpirun's, or if the kernel lacks the feature. */
+void mpirun_status_guard(void);
+/* Lets mpirun end as it likes. A signal's handler may call this. */
+void mpirun_status_allow(void);
+/* Makes all members of this host do that, so that mpirun can end with the status of MPI_Abort. */
+void mpirun_status_allow_on_host(void);
+/* Lets mpirun go, and frees all that mpirun_status_guard has made. */
+void mpirun_status_close(void);
+
+#endif
