@@ -147,7 +147,7 @@ MOSTLYCLEANFILES = libonward.a libonward-all.o intercepted.c
 # ---- programs --------------------------------------------------------------------------------
 # All programs lie side by side in the build directory and take the libraries' objects in, so that
 # they run from there without a wrapper.
-bin_PROGRAMS = onward onward-farm onward-gang
+bin_PROGRAMS = onward onward-farm onward-gang onward-prterun
 libexec_PROGRAMS = onward-probe onward-host onward-keeper onward-rank
 if HAVE_BLAS
 noinst_LTLIBRARIES += libtrain.la

@@ -1,7 +1,7 @@
 # man: the pages. Each verb of onward has one, man/onward-VERB.man, which takes the options that several
 # verbs share from man/part-*.man: `.so FILE' stands for the text of that file, and
-# `.so FILE NAME...' for that text without those options.
-dist_man_MANS = man/onward.1 man/onward.h.3 man/onward_world.h.3 man/onward-files.5 man/onward-recovery.7
+# `.so FILE NAME...' for that text without those options. A NAME such as -d takes only the letter away.
+dist_man_MANS = man/onward.1 man/onward-prterun.1 man/onward.h.3 man/onward_world.h.3 man/onward-files.5 man/onward-recovery.7
 man_parts = \
 	man/part-asking.man \
 	man/part-hosts.man \
@@ -60,6 +60,7 @@ $(verb_pages): $(man_parts)
 	$(AM_V_GEN)awk -v parts='$(srcdir)/man/' '$$1 != ".so" { print; next } \
 		{ skips = 0; while ((got = (getline line < (parts $$2))) > 0) { \
 			if (line == ".TP" && (getline tag < (parts $$2)) > 0) { \
+				for (i = 3; i <= NF; i++) if ($$i ~ /^-/) sub("^[.]BR ." $$i " \", \" ", ".BR ", tag); \
 				name = tag; gsub(/\\-/, "-", name); skips = 0; line = line "\n" tag; \
 				for (i = 3; i <= NF; i++) skips += name ~ ("--" $$i "([^a-z-]|$$)") } \
 			if (!skips) print line } close(parts $$2) } \

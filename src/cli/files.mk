@@ -14,6 +14,7 @@ include src/cli/doctor/files.mk
 include src/cli/drill/files.mk
 include src/cli/report/files.mk
 include src/cli/top/files.mk
+include src/cli/prterun/files.mk
 onward_CPPFLAGS = $(libcli_la_CPPFLAGS)
 onward_LDADD = libcli.la libstore.la libcore.la libbase.la
 onward_SOURCES = src/cli/verbs/main.c

@@ -81,12 +81,13 @@ static void print_wrapped(FILE *out, const char *text, int at, int margin)
     putc('\n', out);
 }
 
-static void print_option(FILE *out, const struct argp_option *option)
+static void print_option(FILE *out, const struct option_entry *entry)
 {
+    const struct argp_option *option = entry->option;
     char head[128], letter[8] = "    ";
     struct words words = words_start(head, sizeof head);
-    if (option->key > ' ' && option->key < 127)
-        snprintf(letter, sizeof letter, "-%c, ", option->key);
+    if (entry->letter)
+        snprintf(letter, sizeof letter, "-%c, ", entry->letter);
     words_add(&words, "  %s--%s%s%s", letter, option->name, option->arg ? " " : "",
               option->arg ? option->arg : "");
     for (const struct argp_option *alias = option + 1; alias->flags & OPTION_ALIAS; alias++)
@@ -130,7 +131,7 @@ static void print_options(FILE *out, const struct option_list *list, const char 
         if (its != title)
             fprintf(out, "\n%s:\n", its);
         title = its;
-        print_option(out, entry->option);
+        print_option(out, entry);
     }
 }
 

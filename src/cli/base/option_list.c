@@ -32,8 +32,9 @@ static void take_table(struct option_list *list, const struct argp_option *table
 {
     for (const struct argp_option *option = table; option && !is_end(option); option++)
         if (!(option->flags & (OPTION_ALIAS | OPTION_DOC)) && list->count < OPTION_LIST_MAX)
-            list->entries[list->count++] =
-                (struct option_entry){option, (option->flags & OPTION_HIDDEN) != 0, 0};
+            list->entries[list->count++] = (struct option_entry){
+                option, (option->flags & OPTION_HIDDEN) != 0,
+                option->key > ' ' && option->key < 127 ? (char)option->key : '\0', 0};
 }
 
 static void take_all(struct option_list *list, const struct argp *argp)
@@ -55,6 +56,8 @@ static void mark(struct option_list *list, const struct argp_option *table)
                 entry->first = place;
             else if (place)
                 entry->hidden = true;
+            else if (place_of(note->name, (const char[]){'-', entry->letter, '\0'}))
+                entry->letter = '\0';
         }
     }
 }
@@ -177,10 +180,12 @@ static int measure_option(const struct option_list *list, const char *word)
     size_t length = strcspn(word, "=");
     if (!strcmp(word, "--help") || !strcmp(word, "-h") || !strcmp(word, "--usage"))
         return 1;
-    for (int i = 0; i < list->count && !strncmp(word, "--", 2); i++) {
+    for (int i = 0; i < list->count && word[0] == '-' && word[1]; i++) {
         const struct argp_option *option = list->entries[i].option;
-        if (!list->entries[i].hidden && option->name && strlen(option->name) == length - 2 &&
-            !strncmp(option->name, word + 2, length - 2))
+        bool is_named = word[1] == '-' ? option->name && strlen(option->name) == length - 2 &&
+                                             !strncmp(option->name, word + 2, length - 2)
+                                       : word[1] == list->entries[i].letter && !word[2];
+        if (!list->entries[i].hidden && is_named)
             return option->arg && !(option->flags & OPTION_ARG_OPTIONAL) && !word[length] ? 2 : 1;
     }
     return 0;

@@ -23,7 +23,7 @@ enum option_group {
 /* These macros make entries of a verb's option table that argp ignores. NAMES lists long option
  * names, separated by blanks. OPTIONS_FIRST names the options that help shows first.
  * OPTIONS_WITHOUT names shared options that mean nothing for this verb; they are still accepted for
- * compatibility with earlier releases. */
+ * compatibility with earlier releases. A name such as -d takes only that letter from its option. */
 #define OPTIONS_FIRST(NAMES)                                                                       \
     {                                                                                              \
         NAMES, 0, NULL, OPTION_DOC, "first", 0                                                     \
@@ -38,6 +38,7 @@ enum { OPTION_LIST_MAX = 128 };
 struct option_entry {
     const struct argp_option *option; /* Aliases follow the option in its table. */
     bool hidden;                      /* The option means nothing for this verb. */
+    char letter;                      /* of its short form, or 0 */
     int first; /* the position in OPTIONS_FIRST, counted from 1, or 0 if absent */
 };
 
@@ -49,7 +50,7 @@ struct option_list {
 /* Lists the options of argp and its children, in the order of help. */
 void option_list_make(struct option_list *list, const struct argp *argp);
 
-/* Returns the index of the first word behind argv[0] that is no long option of the verb, nor the
+/* Returns the index of the first word behind argv[0] that is no option of the verb, nor the
  * value of one. Another program's arguments follow from there. */
 int option_list_count_leading(const struct argp *argp, int argc, char **argv);
 

@@ -572,6 +572,15 @@ void launch_options_export(const struct launch_options *options, const struct ta
     }
 }
 
+void launch_options_from_variables(struct texts *words)
+{
+    for (const struct option_row *row = rows; row < rows + ROW_COUNT; row++) {
+        const char *text = row->variable ? getenv(row->variable) : NULL;
+        if (text && *text)
+            texts_add(words, "--%s=%s%s", row->name, row->type == TYPE_TIME ? "@" : "", text);
+    }
+}
+
 static void check_together(const struct launch_options *options)
 {
     if (options->max_workers && options->min_workers > options->max_workers)

@@ -54,4 +54,7 @@ struct texts launch_options_list(const struct launch_options *options,
 /* Sets the variable of each option that has one, and unsets it if the option has no value. */
 void launch_options_export(const struct launch_options *options, const struct task_record *record);
 
+/* Does the reverse: adds --NAME=VALUE for each option whose variable is set. */
+void launch_options_from_variables(struct texts *words);
+
 #endif

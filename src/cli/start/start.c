@@ -499,7 +499,8 @@ static int take_allocation(const struct launch_options *options, struct task_rec
     bool needs_agent = !options->hosts.agent && !strcmp(record->agent, "ssh");
     int code = batch_place(paths->helper, options->by_cpus, &paths->hosts,
                            needs_agent ? &paths->agent : NULL, error);
-    record->hosts = paths->hosts ? paths->hosts : record->hosts;
+    if (paths->hosts)
+        record->hosts = options->hosts.of_job ? (char *)options->hosts.of_job : paths->hosts;
     record->agent = paths->agent ? paths->agent : record->agent;
     return code;
 }

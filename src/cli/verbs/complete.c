@@ -132,8 +132,9 @@ static const struct argp_option *find_option(const struct option_list *list, con
 {
     for (int i = 0; i < list->count; i++) {
         const struct argp_option *option = list->entries[i].option;
-        if (!strncmp(word, "--", 2) ? !strcmp(word + 2, option->name)
-                                    : word[0] == '-' && word[1] == option->key && !word[2])
+        if (!strncmp(word, "--", 2)
+                ? !strcmp(word + 2, option->name)
+                : word[0] == '-' && word[1] && word[1] == list->entries[i].letter && !word[2])
             return option;
     }
     return NULL;

@@ -15,6 +15,8 @@ struct verb {
 bool verb_is(const struct verb *verb, const char *name);
 /* Returns the verb for a launcher of this site, under any of its names and paths, or NULL. */
 const struct verb *verb_of_site(const char *name);
+/* Runs `onward run' in the place of a job step, on these hosts of the batch job: NAME:SLOTS,... */
+int verb_run_on_step(int argc, char **argv, const char *hosts);
 /* Looks up a verb in a list that ends with NULL. Prints an error and returns NULL if there is no
  * such verb. */
 const struct verb *verb_find(const struct verb *const *verbs, const char *name);

@@ -10,29 +10,43 @@
 #include "cli/start/plain_run.h"
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
+#include "cli/verbs/srun_line.h"
 #include "cli/verbs/verb.h"
 #include "launch/batch/batch.h"
 #include "launch/job_step/step_line.h"
 #include "launch/programs/find.h"
 #include "launch/recipe/recipe_find.h"
 
-enum { KEY_RECIPE = 0x7100, KEY_NO_RECIPE };
+enum { KEY_RECIPE = 0x7100, KEY_NO_RECIPE, KEY_ELASTIC };
 
 /* srun has a --wait of its own. Its --quiet means the same as onward's, so both get it. */
-static const struct argp_option option_table[] = {
-    OPTIONS_FIRST("task checkpoint no-requeue recipe no-recipe"),
-    OPTIONS_WITHOUT(
-        "steps workers min max spares verify replace recovery hosts hostfile agent wait "
-        "json detach grow give-back by-cpus"),
-    {"recipe", KEY_RECIPE, "NAME", 0,
-     "how the code stops and goes on from its own restart files: a recipe's name or file", 0},
-    {"no-recipe", KEY_NO_RECIPE, NULL, 0, "use no recipe, even if one fits the command", 0},
+/* clang-format off */
+#define SHARED_OPTIONS \
+    OPTIONS_FIRST("task checkpoint no-requeue recipe no-recipe"), \
+    OPTIONS_WITHOUT("steps workers min max spares verify replace recovery hosts hostfile agent " \
+                    "wait json detach grow give-back by-cpus"), \
+    {"recipe", KEY_RECIPE, "NAME", 0, \
+     "how the code stops and goes on from its own restart files: a recipe's name or file", 0}, \
+    {"no-recipe", KEY_NO_RECIPE, NULL, 0, "use no recipe, even if one fits the command", 0}
+/* clang-format on */
+
+static const struct argp_option option_table[] = {SHARED_OPTIONS, {NULL, 0, NULL, 0, NULL, 0}};
+/* The letters belong to the site's launcher. */
+static const struct argp_option site_table[] = {
+    SHARED_OPTIONS, OPTIONS_WITHOUT("-d -q"), {NULL, 0, NULL, 0, NULL, 0}};
+static const struct argp_option srun_table[] = {
+    SHARED_OPTIONS,
+    OPTIONS_WITHOUT("-d -q"),
+    {"elastic", KEY_ELASTIC, NULL, 0,
+     "COMMAND starts a program with onward.h, as a shell script may", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 
 static error_t parse_option(int key, char *text, struct argp_state *state)
 {
     if (key == ARGP_KEY_INIT)
         state->child_inputs[0] = state->input;
+    else if (key == KEY_ELASTIC) /* Only a line without a command, or with ONWARD_OFF, gets here. */
+        return 0;
     else if (key != KEY_RECIPE && key != KEY_NO_RECIPE)
         return ARGP_ERR_UNKNOWN;
     else if (key == KEY_RECIPE && !*text)
@@ -115,13 +129,16 @@ static int run_line(const struct argp *argp, const char *title, const char *row,
 static int srun_main(int argc, char **argv)
 {
     static const struct argp argp = {
-        .options = option_table,
+        .options = srun_table,
         .parser = parse_option,
         .args_doc = "[OPTION OF SRUN...] COMMAND [ARGUMENT...]",
         .doc =
             "Runs srun with these arguments, and saves the training of PyTorch in its step. After "
-            "a failure or a time limit, the training goes on from where it was.",
+            "a failure or a time limit, the training goes on from where it was. The workers of a "
+            "program with onward.h re-rank instead.",
         .children = children};
+    if (!plain_run_is_wanted() && srun_line_reranks(argc, argv))
+        return srun_line_run(argc, argv);
     return run_line(&argp, "onward srun", "srun", argv[0], argc, argv);
 }
 
@@ -154,7 +171,7 @@ static const char *file_of(const char *path)
     return strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
 }
 
-const struct argp site_argp = {.options = option_table,
+const struct argp site_argp = {.options = site_table,
                                .parser = parse_option,
                                .args_doc = "[OPTION OF THE LAUNCHER...] COMMAND [ARGUMENT...]",
                                .doc = "Runs the site's launcher with these arguments, and "

@@ -425,7 +425,7 @@ static int start_run(struct run_input *input)
     return start_task(&input->launch, &record, false);
 }
 
-static int run_main(int argc, char **argv)
+int verb_run_on_step(int argc, char **argv, const char *hosts)
 {
     struct run_input input = {.plain = {(char *)"", (char *)"", (char *)"", (char *)""}};
     struct error error;
@@ -434,11 +434,18 @@ static int run_main(int argc, char **argv)
         return mpich_line_run(argc, argv, of_mpich);
     discovery_note_start(argc, argv);
     launch_options_init(&input.launch);
+    input.launch.hosts.of_job = hosts;
+    input.launch.requeues_by_default = hosts != NULL;
     mpirun_arguments_parse(&run_argp, argc, argv, &input, &input.launch, &input.line);
     int exit_code = find_kind(&input, &error) == ONWARD_OK ? start_run(&input) : say_error(&error);
     line_clear(&input.line);
     launch_options_clear(&input.launch);
     return exit_code;
+}
+
+static int run_main(int argc, char **argv)
+{
+    return verb_run_on_step(argc, argv, NULL);
 }
 
 const struct verb verb_run = {"run", "run a program whose workers re-rank after a failure",

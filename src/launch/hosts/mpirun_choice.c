@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/match.h"
 #include "base/say.h"
 #include "launch/programs/find.h"
 #include "preload/guard/guard.h"
@@ -24,6 +25,9 @@ static const char *find_guard(char path[PATH_MAX])
 int mpirun_choose(struct mpirun_choice *choice, enum mpirun_user user,
                   struct command_settings *command, struct error *error)
 {
+    const char *prterun = getenv("OMPI_PRTERUN");
+    if (prterun && ends_with(prterun, "/" PRTERUN_PROGRAM)) /* The launcher needs the real one. */
+        unsetenv("OMPI_PRTERUN");
     bool has_own = find_own_mpirun(choice->path, sizeof choice->path);
     command->mpirun = choice->path;
     if (has_own && user == MPIRUN_FOR_MEMBERS) {

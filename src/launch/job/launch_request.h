@@ -10,6 +10,7 @@ struct launch_hosts {
     char *list;         /* the hosts from --hosts or --hostfile, as NAME[:SLOTS],... */
     char *file;         /* the absolute path of the host file, or NULL */
     const char *option; /* --hosts, --host or --hostfile, whichever was given, or NULL */
+    const char *of_job; /* the part of the batch job's hosts that the task gets, or NULL for all */
     const char *agent;
     const char *health_check;
     double wait_s;

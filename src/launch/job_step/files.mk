@@ -21,4 +21,6 @@ liblaunch_la_SOURCES += \
 	src/launch/job_step/step_record.c \
 	src/launch/job_step/step_record.h \
 	src/launch/job_step/step_start.c \
-	src/launch/job_step/step_start.h
+	src/launch/job_step/step_start.h \
+	src/launch/job_step/step_trial.c \
+	src/launch/job_step/step_trial.h

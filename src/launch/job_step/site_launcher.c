@@ -31,26 +31,36 @@ static const struct launcher_option of_srun[] = {
     {OPTION_EXPORT,     VALUES_ONE,      "--export",                   {"SRUN_EXPORT_ENV", "SLURM_EXPORT_ENV"}},
     {OPTION_CONTAINER,  VALUES_ONE,      "--container-image --container-name", {"PYXIS_CONTAINER_IMAGE", "PYXIS_CONTAINER_NAME"}},
     {OPTION_MOUNTS,     VALUES_ONE,      "--container-mounts",         {"PYXIS_CONTAINER_MOUNTS"}},
+    {OPTION_DIRECTORY,  VALUES_ONE,      "--chdir -D",                 {NULL}},
+    {OPTION_INPUT,      VALUES_ONE,      "--input -i",                 {NULL}},
+    {OPTION_OUTPUT,     VALUES_ONE,      "--output -o",                {NULL}},
+    {OPTION_ERROR,      VALUES_ONE,      "--error -e",                 {NULL}},
+    {OPTION_BINDING,    VALUES_ONE,      "--cpu-bind --cpu_bind",      {NULL}},
+    {OPTION_TASK_GPUS,  VALUES_ONE,      "--gpus-per-task --gpu-bind", {NULL}},
+    {OPTION_MPI,        VALUES_ONE,      "--mpi",                      {NULL}},
+    {OPTION_OF_TASKS,   VALUES_NONE,     "--multi-prog --test-only",   {NULL}},
+    {OPTION_OF_TASKS,   VALUES_OPTIONAL, "--bcast --pty",              {NULL}},
+    {OPTION_OF_TASKS,   VALUES_ONE,      "--container --epilog --prolog --task-epilog --task-prolog", {NULL}},
     {OPTION_KEPT, VALUES_NONE,
      "--async --consolidate-segments --contiguous --disable-status -X --help -h --hold -H --label -l "
-     "--multi-prog --overcommit -O --oversubscribe -s --parsable --preserve-env -E --quiet -Q "
-     "--quit-on-interrupt --reboot --spread-job --spread-segments --stepmgr --test-only --unbuffered "
+     "--overcommit -O --oversubscribe -s --parsable --preserve-env -E --quiet -Q "
+     "--quit-on-interrupt --reboot --spread-job --spread-segments --stepmgr --unbuffered "
      "-u --usage --use-min-nodes --verbose -v --version -V --wait-for-children --whole", {NULL}},
     {OPTION_KEPT, VALUES_OPTIONAL,
-     "--bcast --compress --external-launcher --kill-on-bad-exit -K --nice --no-kill -k "
-     "--oom-kill-step --propagate --pty --resv-ports --send-libs --x11", {NULL}},
+     "--compress --external-launcher --kill-on-bad-exit -K --nice --no-kill -k "
+     "--oom-kill-step --propagate --resv-ports --send-libs --x11", {NULL}},
     {OPTION_KEPT, VALUES_ONE,
-     "--accel-bind --account -A --acctg-freq --bb --bbf --bcast-exclude --begin -b --chdir -D "
-     "--cluster-constraint --clusters -M --comment --container --container-id --container-type "
-     "--context --core-spec -S --cores-per-socket --cpu-bind --cpu_bind --cpu-freq --cpus-per-gpu "
-     "--cpus-per-task -c --deadline --delay-boot --dependency -d --epilog --error -e --extra "
-     "--extra-node-info -B --gpu-bind --gpu-freq --gpus -G --gpus-per-node --gpus-per-socket "
-     "--gpus-per-task --gres --gres-flags --hint --ignore-signals --input -i --job-name -J --jobid "
+     "--accel-bind --account -A --acctg-freq --bb --bbf --bcast-exclude --begin -b "
+     "--cluster-constraint --clusters -M --comment --container-id --container-type "
+     "--context --core-spec -S --cores-per-socket --cpu-freq --cpus-per-gpu "
+     "--cpus-per-task -c --deadline --delay-boot --dependency -d --extra "
+     "--extra-node-info -B --gpu-freq --gpus -G --gpus-per-node --gpus-per-socket "
+     "--gres --gres-flags --hint --ignore-signals --job-name -J --jobid "
      "--licenses -L --mail-type --mail-user --mcs-label --mem-bind --mem-update "
-     "--mincpus --mpi --msg-timeout --network --ntasks-per-core --ntasks-per-gpu "
-     "--ntasks-per-socket --ntasks-per-tres --output -o --partition -p --prefer --priority --profile "
-     "--prolog --qos -q --reservation --resources --segment --signal --slurmd-debug "
-     "--sockets-per-node --switches --task-epilog --task-prolog --thread-spec --threads -T "
+     "--mincpus --msg-timeout --network --ntasks-per-core --ntasks-per-gpu "
+     "--ntasks-per-socket --ntasks-per-tres --partition -p --prefer --priority --profile "
+     "--qos -q --reservation --resources --segment --signal --slurmd-debug "
+     "--sockets-per-node --switches --thread-spec --threads -T "
      "--threads-per-core --time-min --tmp --treewidth --tres-bind --tres-per-task --wait -W --wckey",
      {NULL}},
     {.names = NULL}};

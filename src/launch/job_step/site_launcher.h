@@ -27,7 +27,17 @@ enum option_role {
     OPTION_TIME,       /* A step that has used up this time does not start again. */
     OPTION_EXPORT,     /* onward adds its variables to the option's list. */
     OPTION_CONTAINER,  /* The ranks run in a container, */
-    OPTION_MOUNTS      /* whose mounts get onward's files. */
+    OPTION_MOUNTS,     /* whose mounts get onward's files. */
+    /* A job step keeps the following ones. They matter if mpirun starts the ranks in srun's place.
+     */
+    OPTION_DIRECTORY,
+    OPTION_INPUT,
+    OPTION_OUTPUT,
+    OPTION_ERROR,
+    OPTION_BINDING,
+    OPTION_TASK_GPUS,
+    OPTION_MPI,
+    OPTION_OF_TASKS /* It does something for the tasks, which mpirun cannot do. */
 };
 
 /* An optional value stands in the option's own word. */

@@ -7,6 +7,9 @@
 
 #include "base/error.h"
 
+/* With this program in OMPI_PRTERUN, a plain mpirun starts onward (src/cli/prterun). */
+#define PRTERUN_PROGRAM "onward-prterun"
+
 /* Finds one of onward's programs. The environment variable named by `variable` overrides the
  * search. The search looks beside this executable, then in the installation, then in PATH. */
 int find_own(const char *name, const char *variable, char *path, size_t path_bytes,

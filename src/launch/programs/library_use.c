@@ -2,6 +2,7 @@
  * the program's libraries. No code of the program runs. */
 #include "launch/programs/library_use.h"
 
+#include <ctype.h>
 #include <elf.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -182,6 +183,30 @@ static bool may_use_mpi(const char *path)
                     memmem(bytes, size, "libonward", strlen("libonward"));
     munmap(bytes, size);
     return is_named;
+}
+
+/* runtime/open.c has the mark: the library's name, a blank, and its version. */
+static bool has_mark(const char *path)
+{
+    static const char mark[] = "libonward ";
+    size_t size = 0, length = strlen(mark);
+    const char *bytes = map_file(path, &size), *at = bytes;
+    if (bytes == MAP_FAILED)
+        return false;
+    while ((at = memmem(at, size - 1 - (size_t)(at - bytes), mark, length)) &&
+           !isdigit((unsigned char)at[length]))
+        at += length;
+    bool is_marked = at && !memcmp(bytes, ELFMAG, SELFMAG);
+    munmap((void *)bytes, size);
+    return is_marked;
+}
+
+bool library_reranks(const char *path)
+{
+    const char *file = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+    return !begins_with(file, "onward-") &&
+           (loads_one_like(path, (const char *const[]){"libonward.so", NULL}) || has_mark(path)) &&
+           !library_of_world_is_used(path);
 }
 
 static bool loads(const char *word, const char *const *beginnings)

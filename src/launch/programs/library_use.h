@@ -7,7 +7,10 @@
 /* Returns true if the file contains the name libonward, or loads that library through another one.
  * Returns false if the file cannot be read. */
 bool library_is_used(const char *path);
-/* The same for libonward-world and libonward-block. */
+/* Returns true for a compiled program of the user's whose workers re-rank. It loads libonward or
+ * has it linked in, and lacks the block. A file that only mentions the library does not count. */
+bool library_reranks(const char *path);
+/* The same as library_is_used, for libonward-world and libonward-block. */
 bool library_of_world_is_used(const char *path);
 /* Return the first of these words that names a program with the block, or one that also loads
  * MPICH or a descendant of it. The list ends with NULL, which also stands for no such word. */

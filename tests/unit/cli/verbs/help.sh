@@ -35,6 +35,13 @@ answers 2 'run: --task: expected ID behind it' run --task
 answers 2 'run: -n: expected N behind it' run -qn
 answers 2 'status: -x: no such option' status -jx t
 answers 2 'status: --json: expected no value' status --json=yes
+for verb in python exec; do # They take the letters that their help shows. Those of srun are its own.
+    answers 2 "$verb: expected " "$verb" -q -d "$work"
+done
+for verb in srun ibrun mpiexec.hydra; do
+    "$onward" $verb --help >"$work/out"
+    ! grep -qE '^  -[dq], ' "$work/out" || fail "$verb --help shows a letter that the launcher gets"
+done
 answers 2 'checkpoint: u: expected' checkpoint t u
 answers 2 'the nearest is `onward farm'"'" help fram
 "$onward" submit --print -N 2 -- mpirun -np 4 ./heat 100 >"$work/out" 2>&1
