@@ -12,6 +12,7 @@ from typing import Any, Dict, Iterator, List, NoReturn, Optional, Tuple
 
 from .._runtime.wire import HEAD, connect_to_own_user
 from . import errors
+from .files import libfiles
 from .snapshot import TARGET, Target
 
 VERSION = 2
@@ -101,6 +102,8 @@ class Member:
 
     def say(self, kind: int, text: str, code: int = 0, a: int = 0, b: int = 0) -> None:
         data = text.encode(errors="replace")[:_TEXT_BYTES].decode(errors="ignore").encode()
+        if kind == DIFFERS or (kind, code) == (FAILS, IN_RESTORE):
+            libfiles.library.onward_files_fail_restore()
         self.send(kind, a, b, code, data)
 
     def name_unsaved(self, text: str) -> None:

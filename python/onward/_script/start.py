@@ -88,7 +88,7 @@ class Start:
                         is_careful=facts["is_careful"] or os.path.exists(self.own_file("failed"))
                         or bool(self._hides_prepared))
         except files.libfiles.ChangedInput as error:
-            self._refuse(str(error), "the job script has changed an input")
+            self._refuse(str(error), "a file has changed")
         if self.manifest:
             self.signals.begin()
             self.output.mute()
@@ -284,6 +284,7 @@ class Start:
             )
         self.output.unmute()
         if was_on_the_way:
+            files.library.onward_files_fail_restore()
             with contextlib.suppress(OSError):
                 open(self.own_file("failed"), "w").close()
             self.output.write(

@@ -56,7 +56,8 @@ static int add_task(const struct report_input *input, const char *name, json_t *
     return code;
 }
 
-/* A mistyped -o must not overwrite a config, a result or a device. */
+/* Only an earlier report may be replaced, and no page, config or device of the user's. The head of
+ * page/report.html has this text in every release. */
 static bool may_replace(const char *path)
 {
     struct stat status;
@@ -65,9 +66,11 @@ static bool may_replace(const char *path)
     FILE *file = S_ISREG(status.st_mode) ? fopen(path, "re") : NULL;
     if (!file)
         return false;
-    int first = getc(file);
+    char head[512];
+    head[fread(head, 1, sizeof head - 1, file)] = '\0';
     fclose(file);
-    return first == '<' || status.st_size == 0;
+    return strstr(head, "script-src 'unsafe-inline'\">\n<title>Report</title>\n<style>") ||
+           status.st_size == 0;
 }
 
 /* The file is replaced atomically, so a reader sees either the old page or the new one. */
@@ -76,7 +79,8 @@ static int write_file(const char *path, const json_t *data, struct error *error)
     struct file_stream stream;
     if (!may_replace(path))
         return error_set(error, ONWARD_ERR_INPUT,
-                         "%s: exists and is no HTML file: name another, or - for standard output",
+                         "%s: exists and is no report of onward: name another file with -o, "
+                         "or - for standard output",
                          path);
     int code = file_stream_open(&stream, path, error);
     if (code != ONWARD_OK) /* The user chose the path, so this is an input error. */

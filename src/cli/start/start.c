@@ -36,6 +36,7 @@
 #include "launch/job/next_job.h"
 #include "launch/job/same_inputs.h"
 #include "launch/job_step/step_environment.h"
+#include "launch/outputs/line_files.h"
 #include "launch/plain/plain.h"
 #include "launch/programs/find.h"
 #include "launch/programs/library_use.h"
@@ -271,6 +272,9 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
         settings.plain = &plain;
     int code = supervise(&settings, &result, error);
     task_viewer_end(&viewer, &result.status);
+    if (!result.has_moved && !strcmp(result.state, "failed") && task_record_has_fixed_ranks(record))
+        line_files_try(
+            (struct line_call){.action = LINE_FAILED, .run_directory = rundir_path(rundir)});
     job_outputs_close(result.has_moved);
     if (result.has_moved) {
         notify_hand_over(notify);

@@ -37,7 +37,11 @@ int line_files_call(struct line_call call, struct error *error)
 {
     static __typeof__(&onward_files_line) function;
     char path[PATH_MAX];
-    if (access(line_files_path(path, call.run_directory, ""), F_OK) != 0)
+    if (call.action == LINE_FAILED)
+        snprintf(path, sizeof path, "%s/files", call.run_directory);
+    else
+        line_files_path(path, call.run_directory, "");
+    if (access(path, F_OK) != 0)
         return ONWARD_OK;
     int code =
         function ? ONWARD_OK : find_library("libonward-files.so.0", path, sizeof path, error);

@@ -25,14 +25,6 @@ struct ranges {
     struct range at[];
 };
 
-static uint64_t checksum(const unsigned char *bytes, size_t size)
-{
-    uint64_t hash = 0xcbf29ce484222325u;
-    for (size_t i = 0; i < size; i++)
-        hash = (hash ^ bytes[i]) * 0x100000001b3u;
-    return hash;
-}
-
 bool appends_extend(struct appended *newest, int64_t from, int64_t to)
 {
     char text[TEXT_BYTES];
@@ -48,7 +40,8 @@ bool appends_add(struct appended *newest, const char *path, int64_t from, int64_
 {
     char text[TEXT_BYTES];
     size = size < CHECKED_BYTES ? size : CHECKED_BYTES;
-    snprintf(text, sizeof text, "%016" PRIx64 " %zx %" PRIx64, to, size, checksum(bytes, size));
+    snprintf(text, sizeof text, "%016" PRIx64 " %zx %" PRIx64, to, size,
+             table_hash_bytes(bytes, size));
     *newest = (struct appended){.to = to, .step = files.step};
     return journal_add_amendable(ENTRY_APPEND, path, text, from, &newest->place);
 }
@@ -90,7 +83,8 @@ static bool verify(int fd, int64_t size, struct ranges *list)
     for (size_t i = 0; i < list->count && list->at[i].from < size; i++) {
         struct range range = list->at[i];
         ssize_t got = pread(fd, bytes, range.checked, range.from);
-        if (got != (ssize_t)range.checked || checksum(bytes, range.checked) != range.checksum)
+        if (got != (ssize_t)range.checked ||
+            table_hash_bytes(bytes, range.checked) != range.checksum)
             return false;
         range.to = range.to < size ? range.to : size;
         if (count == 0 || range.from > list->at[count - 1].to)

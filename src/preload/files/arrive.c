@@ -17,6 +17,7 @@
 #include "preload/files/mappings.h"
 #include "preload/files/scratch.h"
 #include "preload/files/undo.h"
+#include "preload/files/writers.h"
 #include "preload/files/written.h"
 
 /* A descriptor that the repeated setup has opened for writing. */
@@ -88,6 +89,8 @@ static bool move_descriptor(const struct opened *opened)
     const char *path = opened->path;
     struct entry *noted = find(ENTRY_POSITION, path);
     int64_t position = noted ? noted->head.number : opened->is_changed ? -1 : opened->position;
+    if (writers_has_left(path))
+        position = -1;
     if (find(ENTRY_OPAQUE, path)) {
         position = opened->position;
         if (!adopt(opened->fd, path))

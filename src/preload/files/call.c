@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdio_ext.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -18,6 +19,7 @@
 #include "preload/files/prepared.h"
 #include "preload/files/sandbox.h"
 #include "preload/files/scratch.h"
+#include "preload/files/stamps.h"
 #include "preload/files/undo.h"
 
 void *call_next(void *_Atomic *cache, const char *name)
@@ -319,6 +321,8 @@ bool call_begin(struct call *call, enum intent intent, int directory, const char
         begin_alone(call, directory, follows, intent == INTENT_OPEN);
     if (!call_is_watched() || !path || !*path)
         return true;
+    if (call->intent == INTENT_LOOK)
+        stamps_look(path, intent == INTENT_OPEN);
     bool reads_input = intent == INTENT_OPEN && (!writes(flags) || may_only_read(flags)) &&
                        made_inputs_may_be(directory, path);
     if (call->intent <= INTENT_ALTER && !is_redirected(path) &&
@@ -396,6 +400,10 @@ void call_end(struct call *call, long result)
         end_open(call, (int)result);
     if (result >= 0 && call->intent == INTENT_REMOVE)
         follow_removed(call->canonical);
+    if (result >= 0 && call->intent == INTENT_MAKE && call->is_created && !files_are_repeated() &&
+        !(call->flags & (MAKES_DIRECTORY | MAKES_NODE)))
+        stamps_hold(call->canonical, false, true);
+    follow_settle(call->canonical);
     files_unlock();
     if (result < 0)
         errno = reason;
@@ -440,9 +448,16 @@ static int rename_followed(const char *from, const char *to, unsigned flags, ren
     *aside = '\0';
     if (replaces && files_follow(to))
         follow_remove(to, true, aside);
-    bool is_written = files_follow(from) ? journal_add(ENTRY_MOVE, from, to, 0) : follow_create(to);
+    bool is_directory = S_ISDIR(source.st_mode);
+    if (!is_directory && files_follow(from))
+        stamps_hold(from, false, false);
+    if (!is_directory && files_follow(to))
+        stamps_hold(to, false, !replaces);
+    bool is_written = files_follow(from)
+                          ? journal_add(ENTRY_MOVE, from, to, is_directory ? MOVES_DIRECTORY : 0)
+                          : follow_create(to);
     if (next(AT_FDCWD, from, AT_FDCWD, to, flags) == 0) {
-        follow_renamed(from, to, S_ISDIR(source.st_mode));
+        follow_renamed(from, to, is_directory);
         return 0;
     }
     int reason = errno;
@@ -482,9 +497,14 @@ int call_rename(int from_directory, const char *from, int to_directory, const ch
         alias_apply_all(source);
         alias_apply_all(target);
         result = next(AT_FDCWD, source, AT_FDCWD, target, flags);
-    } else
+    } else {
         result = files_are_repeated() ? rename_repeated(source, target, flags)
                                       : rename_followed(source, target, flags, next);
+        int failure = errno;
+        follow_settle(target);
+        follow_settle(source);
+        errno = failure;
+    }
     errno = result < 0 ? errno : reason;
     unlock_with_errno();
     return result;
@@ -550,10 +570,31 @@ int call_stream_closes(FILE *stream)
         failure = follow_claim_buffer(fd) ? 0 : errno;
         files_unlock();
     }
+    if (is_known && !failure && call_is_watched() && __fpending(stream) > 0 && fflush(stream) != 0)
+        failure = errno;
     if (is_known)
         follow_set_stream(fd, NULL);
+    call_releases(fd, true);
     errno = reason;
     return failure;
+}
+
+void call_flush_streams(void)
+{
+    for (int fd = 0; fd < follow_descriptor_end(); fd++)
+        if (follow_stream(fd) && ftrylockfile(follow_stream(fd)) == 0) {
+            fflush(follow_stream(fd));
+            funlockfile(follow_stream(fd));
+        }
+}
+
+void call_releases(int fd, bool closes)
+{
+    if (!follow_may_know(fd) || !call_is_watched() || getpid() != files.pid)
+        return;
+    files_lock();
+    follow_release(fd, closes);
+    files_unlock();
 }
 
 /* A child of vfork shares this memory, but has its own descriptors. */

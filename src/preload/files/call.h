@@ -98,6 +98,10 @@ void call_written(int fd, ssize_t count, const void *bytes, size_t size);
 /* The same as call_write, once stdio may write at a stream's position. */
 bool call_stream_moved(FILE *stream);
 int call_stream_closes(FILE *stream); /* Returns the errno of a failed flush, or 0. */
+/* Flushes the streams of followed files, except those that another thread is using. */
+void call_flush_streams(void);
+/* The program is about to close the descriptor, or else to unlock its file. */
+void call_releases(int fd, bool closes);
 void call_duplicated(int from, int to);
 
 #endif

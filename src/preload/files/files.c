@@ -86,6 +86,8 @@ static int begin(const char *run_directory, int rank, int ranks, int64_t start, 
     files.job.rank_ns = read_clock_ns(CLOCK_REALTIME);
     if ((code = restore(record, size)) != ONWARD_OK)
         return code;
+    if (rank == 0 && first_versions_has_mark(files.run, FIRST_VERSIONS_BEGUN))
+        first_versions_mark(files.run, FIRST_VERSIONS_CHECKED);
     files_find_memory_folders(); /* The restore may have made one. */
     if (files.job.is_on && !record)
         mirror_index_add_base();
@@ -231,16 +233,21 @@ int onward_files_arrive(void)
     int code = enter("onward_files_arrive");
     if (code == ONWARD_OK && files_are_repeated() && files.phase != FILES_DETACHED) {
         /* A stream forgets the position that it has cached only if it is flushed by name. */
-        for (int fd = 0; fd < FOLLOW_DESCRIPTORS; fd++)
-            if (follow_stream(fd) && ftrylockfile(follow_stream(fd)) == 0) {
-                fflush(follow_stream(fd));
-                funlockfile(follow_stream(fd));
-            }
+        call_flush_streams();
         code = arrive_now();
+        if (code == ONWARD_OK && files.rank == 0)
+            journal_add(ENTRY_RESTORE, files.run, "", RESTORE_ARRIVED);
         children_announce();
     }
     files_unlock();
     return code;
+}
+
+void onward_files_fail_restore(void)
+{
+    if (enter("onward_files_fail_restore") == ONWARD_OK)
+        journal_add(ENTRY_RESTORE, files.run, "", RESTORE_FAILED);
+    files_unlock();
 }
 
 /* A start without a record has nothing to put back, which holds from its first note on. */

@@ -18,7 +18,8 @@
  *
  * Unless this is the task's first start, the ranks wait for each other, for at most 10 minutes
  * without progress. Errors: ARGUMENT, ORDER, CORRUPT, IO, NO_SPACE, MEMORY, TIMEOUT; and INPUT
- * if a job script has changed a file that the restored state was computed from. */
+ * if a job script has changed a file that the restored state was computed from, or if a person's
+ * resume would write over newer outputs of another run. */
 ONWARD_FILES_API int onward_files_begin(const char *run_directory, int rank, int ranks,
                                         int64_t start, const void *record, size_t size);
 
@@ -74,6 +75,10 @@ ONWARD_FILES_API int onward_files_follows(const char *path);
  * repeated setup wrote is dropped. Its descriptors now refer to the real files, at the positions
  * of the copy. Does nothing in a first start. Errors: ORDER, IO, MEMORY. */
 ONWARD_FILES_API int onward_files_arrive(void);
+
+/* The restored state has turned out to be wrong. If the task ends with this start, the launcher
+ * brings the files back to where the program had left them. */
+ONWARD_FILES_API void onward_files_fail_restore(void);
 
 /* Returns the bytes to store with the rank's state of `step`, valid until the next call. The caller
  * has flushed its buffers; this call flushes those of stdio. A file that several ranks append to is

@@ -62,6 +62,8 @@ libfiles_la_SOURCES = \
 	src/preload/files/sandbox.h \
 	src/preload/files/scratch.c \
 	src/preload/files/scratch.h \
+	src/preload/files/stamps.c \
+	src/preload/files/stamps.h \
 	src/preload/files/step_logs.c \
 	src/preload/files/step_logs.h \
 	src/preload/files/table.c \
@@ -72,6 +74,8 @@ libfiles_la_SOURCES = \
 	src/preload/files/wrap_listing.c \
 	src/preload/files/wrap_open.c \
 	src/preload/files/wrap_paths.c \
+	src/preload/files/writers.c \
+	src/preload/files/writers.h \
 	src/preload/files/written.c \
 	src/preload/files/written.h
 

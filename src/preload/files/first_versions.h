@@ -10,7 +10,7 @@
  * - programs: the word and the path of each program that may run from its copy.
  * - nodes: the nodes of the task's jobs, each followed by a comma.
  * - job: a link to the ID of the task's newest job.
- * - begun, restarted, trained: the marks below.
+ * - begun, restarted, trained, checked: the marks below.
  *
  * The launcher keeps the programs (launch/programs/first_programs.h), and each process what it
  * reads (first_inputs.h). Paths are canonical. Nothing here depends on the rest of the library, so
@@ -26,6 +26,8 @@
 #define FIRST_VERSIONS_RESTARTED "restarted" /* The task has had another start since. */
 /* A setup has ended, so onward knows what belongs to it. */
 #define FIRST_VERSIONS_TRAINED "trained"
+/* A start has found no newer outputs of another run, or the person has accepted them. */
+#define FIRST_VERSIONS_CHECKED "checked"
 
 enum first_version {
     FIRST_UNKNOWN, /* or live */

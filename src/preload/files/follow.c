@@ -19,6 +19,7 @@
 #include "preload/files/kept.h"
 #include "preload/files/mirror.h"
 #include "preload/files/mirror_links.h"
+#include "preload/files/stamps.h"
 #include "preload/files/table.h"
 #include "preload/files/written.h"
 
@@ -180,6 +181,23 @@ static void begin_change(struct row *row, const struct stat *status)
         file->begun_ns = journal_newest_time_ns();
 }
 
+/* Call this before a change. If another process has written the file, then its bytes are the ones
+ * to come back to, and no blob has them yet. */
+static void hold(const char *path, bool builds_on_it)
+{
+    struct stat status;
+    if (files_are_repeated() || !stamps_hold(path, builds_on_it, false))
+        return;
+    const struct row *row = table_find(&active, path);
+    struct file *file = row ? row->value : NULL;
+    if (!file || !file->is_changed || file->has_ranges || stat(path, &status) != 0 ||
+        status.st_ino != file->inode)
+        return;
+    expose(file, status.st_size);
+    if (journal_add(ENTRY_LENGTH, path, "", status.st_size))
+        file->begun_ns = journal_newest_time_ns();
+}
+
 /* The file may change in another way than by appends that the wrappers see. */
 static void end_ranges(struct row *row, const struct stat *status)
 {
@@ -211,8 +229,10 @@ static void consider_unseen(int fd)
     children_watch_phase();
     if (allows_ranges(fd))
         ((struct file *)row->value)->unseen_s = time(NULL);
-    else
+    else {
+        hold(row->path, true);
         end_ranges(row, &status);
+    }
 }
 
 void follow_set_stream(int fd, FILE *stream)
@@ -332,6 +352,7 @@ void follow_truncate(const char *path, int64_t length)
         stat(path, &status) == 0 && S_ISREG(status.st_mode) ? activate(path, &status) : NULL;
     if (!row)
         return;
+    hold(path, length > 0);
     end_ranges(row, &status);
     begin_change(row, &status);
     preserve(row, -1, (struct range){length, INT64_MAX});
@@ -344,8 +365,10 @@ bool follow_open(const char *path, int flags)
         return errno == ENOENT && (flags & O_CREAT) &&
                add_create(path, files.is_script && (flags & O_APPEND));
     bool fails = (flags & O_CREAT) && (flags & O_EXCL);
-    if (S_ISREG(status.st_mode) && (flags & O_TRUNC) && !fails && access(path, W_OK) == 0 &&
-        !renew(path, &status))
+    if (!S_ISREG(status.st_mode) || !(flags & O_TRUNC) || fails || access(path, W_OK) != 0)
+        return false;
+    hold(path, false);
+    if (!renew(path, &status))
         follow_truncate(path, 0);
     return false;
 }
@@ -363,6 +386,11 @@ void follow_opened(int fd, const char *path, bool is_changed, bool is_created)
     written_add(path, status.st_size, is_created);
     if (appends && !files_are_repeated() && !family_is_child())
         mirror_add(path, OUTPUT_APPENDED);
+    bool is_held = is_changed && !(appends && file->has_ranges) && !files_are_repeated();
+    if (is_held && is_created)
+        stamps_hold(path, appends, true);
+    else if (is_held)
+        hold(path, appends || !follow_is_arriving);
     if (!appends && is_created)
         file->has_ranges = false;
     else if (!appends)
@@ -475,6 +503,7 @@ bool follow_claim_buffer(int fd)
     if (appends_add(&file->appended, row->path, from, to, head, (size_t)size) &&
         file->is_on_network)
         journal_sync_amendable();
+    stamps_leave(row->path, fd);
     follow_removed(row->path);
     return true;
 }
@@ -492,6 +521,8 @@ void follow_write(int fd, int64_t offset, int64_t length)
     struct row *row = descriptors[fd].row;
     const struct file *file = row ? row->value : NULL;
     bool appends = descriptors[fd].appends && length != INT64_MAX;
+    if (file && !(appends && file->has_ranges) && !stamps_is_held(row->path) && row_of(fd, &status))
+        hold(row->path, true);
     if (!file || (file->is_changed && (appends || file->exposed == 0)))
         return;
     if (offset < 0 && (offset = lseek(fd, 0, SEEK_CUR)) < 0) {
@@ -528,6 +559,10 @@ void follow_remove(const char *path, bool is_replaced, char *aside)
         journal_add(ENTRY_RMDIR, path, "", status.st_mode & 07777);
         return;
     }
+    mirror_look_for_given(path, true);
+    /* A blob has all of an original, so a script may clear a data set without any reading. */
+    if (is_replaced || status.st_mtime >= files.task_begin_s - 1)
+        hold(path, false);
     if ((!S_ISREG(status.st_mode) && !S_ISLNK(status.st_mode)) ||
         is_new(table_find(&active, path), &status) || !kept_name(blob, kept_since(path, &status)) ||
         !journal_add(ENTRY_MOVE, path, blob, 0))
@@ -544,6 +579,25 @@ void follow_remove(const char *path, bool is_replaced, char *aside)
                          "the run directory: a restart does not bring it back");
 }
 
+void follow_release(int fd, bool closes)
+{
+    struct stat status;
+    const struct row *row = descriptors[fd].row;
+    if (!row || files_are_repeated() || !stamps_is_held(row->path) || !row_of(fd, &status) ||
+        (!closes && (is_unseen(fd) || descriptors[fd].is_mapped)))
+        return;
+    for (int other = 0; other < descriptor_end; other++)
+        if (other != fd && descriptors[other].row == row && row_of(other, &status))
+            return;
+    stamps_leave(row->path, fd);
+}
+
+void follow_settle(const char *path)
+{
+    if (!files_are_repeated() && !follow_has_open(path))
+        stamps_leave(path, -1);
+}
+
 void follow_removed(const char *path)
 {
     struct row *row = table_find(&active, path);
@@ -557,9 +611,10 @@ void follow_renamed(const char *from, const char *to, bool is_directory)
 {
     follow_removed(to);
     written_renamed(from, to, is_directory);
-    if (is_directory)
+    if (is_directory) {
         table_rename(&active, from, to);
-    else
+        stamps_rename_directory(from, to);
+    } else
         table_rename_one(&active, table_find(&active, from), to);
 }
 
@@ -655,7 +710,14 @@ static void note_descriptor(int fd, struct bytes *record)
     if (file->is_on_network && memcmp(&file->synced, &status.st_mtim, sizeof file->synced) != 0 &&
         fdatasync(fd) == 0)
         file->synced = status.st_mtim;
-    entry_encode(record, entry_head(ENTRY_POSITION, lseek(fd, 0, SEEK_CUR)), row->path, "");
+    char end[STAMP_BYTES] = "";
+    int64_t position = lseek(fd, 0, SEEK_CUR);
+    if (position > 0 && position == status.st_size && !descriptors[fd].appends &&
+        !descriptors[fd].is_vouched && !descriptors[fd].is_mapped)
+        stamp_take_end(row->path, position, end);
+    struct entry_head head = entry_head(ENTRY_POSITION, position);
+    head.host = file->host;
+    entry_encode(record, head, row->path, end);
     if (!descriptors[fd].appends && is_other_thread(descriptors[fd].thread))
         files_warn(row->path, FOLLOW_UNFINISHED, "another thread");
     if (descriptors[fd].is_vouched || !is_opaque(fd, row->path))
@@ -667,6 +729,7 @@ static void note_descriptor(int fd, struct bytes *record)
 
 void follow_end_setup(void)
 {
+    stamps_leave_all(follow_has_open);
     for (struct row *row = table_next(&active, NULL), *next; row; row = next) {
         next = table_next(&active, row);
         if (!is_open(row))
@@ -705,6 +768,7 @@ static bool may_have_ranges(const struct row *row)
 void follow_note(struct bytes *record)
 {
     mapped_bytes = 0;
+    stamps_leave_all(follow_has_open);
     for (int fd = 0; fd < descriptor_end; fd++)
         note_descriptor(fd, record);
     for (struct row *row = table_next(&active, NULL), *next; row; row = next) {

@@ -56,6 +56,11 @@ void follow_stream_moved(int fd, int64_t offset);
  * `aside` is its blob, and otherwise "". A file that is replaced stays in place if it can. */
 void follow_remove(const char *path, bool is_replaced, char *aside);
 
+/* The descriptor is about to be closed, or else to lose its lock. */
+void follow_release(int fd, bool closes);
+/* Call this after an operation on the path, whatever its result. */
+void follow_settle(const char *path);
+
 /* Call these after the operation has succeeded. */
 void follow_opened(int fd, const char *path, bool is_changed, bool is_created);
 void follow_appended(int fd, int64_t count, const void *bytes, size_t size);

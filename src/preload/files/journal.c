@@ -144,7 +144,7 @@ int entries_parse(struct entries *entries, const void *bytes, size_t size, const
         if (!is_string(path, head.path_bytes, left) ||
             !is_string(path + head.path_bytes, head.other_bytes, left - head.path_bytes))
             break;
-        if ((head.kind == ENTRY_HOME) != (at == 0) || head.kind > ENTRY_PAST || *path != '/')
+        if ((head.kind == ENTRY_HOME) != (at == 0) || head.kind > ENTRY_RESTORE || *path != '/')
             return error_set(&files.error, ONWARD_ERR_CORRUPT,
                              "%.500s: byte %zu: expected an entry about a file", source, at);
         if (at == 0)
@@ -306,8 +306,10 @@ int64_t journal_newest_time_ns(void)
 
 static bool add(struct journal *one, struct entry_head head, const char *path, const char *other)
 {
-    *newest.created = '\0';
-    head.time_ns = journal_next_time_ns();
+    if (!head.time_ns) {
+        *newest.created = '\0';
+        head.time_ns = journal_next_time_ns();
+    }
     head.host = entry_host(head.kind == ENTRY_MOVE && path_below(path, files.run) ? other : path);
     mirror_add_entry(head.kind, path, other, files.phase == FILES_FIRST_SETUP);
     if (head.kind == ENTRY_LENGTH || head.kind == ENTRY_PATCH || head.kind == ENTRY_WHOLE)
@@ -350,6 +352,14 @@ bool journal_add_amendable(enum entry_kind kind, const char *path, const char *o
         return false;
     *place = (struct journal_place){amendable.inode, amendable.size - (off_t)strlen(other) - 1};
     return true;
+}
+
+bool journal_add_stamp(enum entry_kind kind, const char *path, const char *stamp, int64_t number,
+                       int64_t time_ns)
+{
+    struct entry_head head = entry_head(kind, number);
+    head.time_ns = time_ns;
+    return add(&amendable, head, path, stamp);
 }
 
 bool journal_amend(const struct journal_place *place, const char *text)

@@ -23,7 +23,7 @@ enum entry_kind {
     ENTRY_RMDIR,  /* the directory path, of mode `number`, is removed */
     ENTRY_ROLLED, /* the files are now as at the note of start `other` and step `number` */
     /* In records, with ENTRY_LENGTH: */
-    ENTRY_POSITION, /* a descriptor of path stands at `number` */
+    ENTRY_POSITION, /* a descriptor of path stands at `number`. other: see stamp_take_end */
     ENTRY_OPAQUE,   /* path is open in a library that holds a part of it in memory */
     /* In the journals of scripts: */
     ENTRY_BASE,   /* the task begins anew, and the files of earlier starts are originals now */
@@ -41,8 +41,15 @@ enum entry_kind {
     ENTRY_WAYPOINT, /* in records: when the rank has passed the waypoint `number` */
     ENTRY_SIZE,     /* in journals: path is open at a waypoint, and has `number` bytes */
     ENTRY_CHANGED,  /* in views: the task has changed path since its setup */
-    ENTRY_PAST      /* in views: `other` says what path was at the waypoint `number` */
+    ENTRY_PAST,     /* in views: `other` says what path was at the waypoint `number` */
+    /* In journals; see stamps.h: */
+    ENTRY_FOUND,  /* path has the stamp `other`, and is about to change */
+    ENTRY_LEFT,   /* path has the stamp `other`. number: 1 if the change built on what it had */
+    ENTRY_RESTORE /* in journals: `number` is an enum restore_stage */
 };
+
+enum { MOVES_DIRECTORY = 1 }; /* as the number of an ENTRY_MOVE */
+enum restore_stage { RESTORE_BEGUN, RESTORE_ARRIVED, RESTORE_FAILED, RESTORE_TAKEN_BACK };
 
 struct entry_head {
     uint32_t kind, path_bytes, other_bytes;
@@ -102,6 +109,9 @@ bool journal_add(enum entry_kind kind, const char *path, const char *other, int6
 bool journal_add_amendable(enum entry_kind kind, const char *path, const char *other,
                            int64_t number, struct journal_place *place);
 bool journal_amend(const struct journal_place *place, const char *text);
+/* Adds an entry with that time to the second journal. The newest entry stays what it was. */
+bool journal_add_stamp(enum entry_kind kind, const char *path, const char *stamp, int64_t number,
+                       int64_t time_ns);
 void journal_sync_amendable(void);
 /* Takes back the newest entry, whose operation has failed. */
 void journal_retract(void);

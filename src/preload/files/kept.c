@@ -75,9 +75,10 @@ bool kept_copy(int fd, int64_t offset, int64_t length, const char *blob)
     if (out < 0)
         return false;
     /* A rollback takes its time, and loses no byte. */
-    bool is_done = length <= KEPT_MOST_COPIED || files.step == STEP_ROLLBACK
-                       ? copy_range(fd, offset, out, 0, length)
-                       : ioctl(out, FICLONERANGE, &range) == 0;
+    bool is_done =
+        length <= KEPT_MOST_COPIED || files.step == STEP_ROLLBACK || files.step == STEP_END
+            ? copy_range(fd, offset, out, 0, length)
+            : ioctl(out, FICLONERANGE, &range) == 0;
     struct stat status;
     if (fstat(fd, &status) == 0) /* The time tells whether a waypoint has seen these bytes. */
         (void)futimens(out, (struct timespec[]){status.st_atim, status.st_mtim});

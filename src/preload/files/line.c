@@ -305,11 +305,14 @@ int onward_files_line(const struct line_call *call, struct error *error)
     if (files.progress)
         return error_set(error, ONWARD_ERR_ORDER, "expected a launcher that is no part of a rank");
     files_lock();
-    files = (struct files_process){.rank = LAUNCHER_RANK, .ranks = 1, .step = INT64_MAX};
+    files = (struct files_process){.rank = LAUNCHER_RANK, .ranks = 1, .step = STEP_END};
     int code = files_describe_task(call->run_directory);
     if (code == ONWARD_OK)
         job_load();
-    if (code == ONWARD_OK && (files.job.is_on || call->action == LINE_BEGIN))
+    if (code == ONWARD_OK && call->action == LINE_FAILED) {
+        files.job.is_on = false; /* The mirror stays at the saved state. */
+        code = rollback_take_back();
+    } else if (code == ONWARD_OK && (files.job.is_on || call->action == LINE_BEGIN))
         code = actions[call->action](&line);
     mirror_close();
     table_clear(&line.index.outputs);

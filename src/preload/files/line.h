@@ -18,7 +18,8 @@ enum line_action {
     LINE_LIST,      /* Tells the path of each output. */
     LINE_LIST_MADE, /* The same, and also those that the ranks have made since their last note. */
     LINE_LIST_NODES, /* Tells the index of each node that needs LINE_ON_NODE. */
-    LINE_DISCARD     /* Frees all room. A lost output can still be named. */
+    LINE_DISCARD,    /* Frees all room. A lost output can still be named. */
+    LINE_FAILED      /* Undoes the rollbacks of failed restores. Also outside of a job. */
 };
 
 struct line_call {

@@ -17,7 +17,6 @@
 
 /* A link does not help if the script empties the file. So small files get a copy on suspicion. */
 enum {
-    SMALL_BYTES = 4 << 20,
     SUSPICION_BYTES = 64 << 20, /* for all such files of a start, and for one that grows */
     LEAST_CHARGE_BYTES = 64 << 10,
     COMPARED_BYTES = 256,
@@ -72,16 +71,22 @@ int64_t mirror_given_size(const struct output *output)
 }
 
 /* The script is going to write such a file again in the next allocation, and in place. */
-void mirror_look_for_given(const char *path)
+void mirror_look_for_given(const char *path, bool is_removed)
 {
     char name[MIRROR_NAME_BYTES], mark[PATH_MAX];
     struct stat status;
-    if (table_find(&mirror.known, path) || lstat(path, &status) != 0 || status.st_nlink > 1)
+    if (!files.job.is_on || table_find(&mirror.known, path) || table_find(&mirror.pending, path) ||
+        lstat(path, &status) != 0 ||
+        (status.st_size > MIRROR_SMALL_BYTES && (is_removed || status.st_nlink > 1)))
         return;
-    int64_t changed_ns = time_ns(status.st_ctim) - files.job.skew_ns;
+    /* An earlier line's link has set the time of the inode. A wrapper may run before the rank. */
+    struct timespec changed = status.st_nlink > 1 ? status.st_mtim : status.st_ctim;
+    int64_t last_ns = files.job.rank_ns > 0 && status.st_size <= MIRROR_SMALL_BYTES
+                          ? files.job.rank_ns
+                          : files.job.line_ns;
     name_copy(name, path, 0);
-    if (job_time_ns(status.st_ctim, 0) >= files.job.begin_ns && changed_ns <= files.job.line_ns &&
-        job_path(mark, "%s.given", name))
+    if (job_time_ns(changed, 0) >= files.job.begin_ns &&
+        time_ns(changed) - files.job.skew_ns <= last_ns && job_path(mark, "%s.given", name))
         path_mark_number(mark, status.st_size);
 }
 
@@ -91,7 +96,7 @@ void mirror_add_entry(enum entry_kind kind, const char *path, const char *other,
     if (!files.job.is_on || !entry_changes_file(kind))
         return;
     if (kind == ENTRY_LENGTH)
-        mirror_look_for_given(path);
+        mirror_look_for_given(path, false);
     if (files.progress && files.pid != files.progress->rank.pid) {
         files.progress->child_entries++;
         return;
@@ -236,7 +241,7 @@ static bool copies_on_suspicion(const struct stat *status, const char *copy)
     int64_t most = limit >= 0 && limit / 4 < SUSPICION_BYTES ? limit / 4 : SUSPICION_BYTES;
     if (path_exists(copy))
         return status->st_size <= most;
-    if (status->st_size > SMALL_BYTES || mirror.suspicion_bytes + charge > most / share)
+    if (status->st_size > MIRROR_SMALL_BYTES || mirror.suspicion_bytes + charge > most / share)
         return false;
     mirror.suspicion_bytes += charge;
     return true;

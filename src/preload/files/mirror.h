@@ -22,6 +22,8 @@ enum mirror_change {
     MIRROR_NEEDS_COPY = 1 << 13, /* also if the file is large */
 };
 
+enum { MIRROR_SMALL_BYTES = 4 << 20 };
+
 /* These name a path for the next update. */
 void mirror_add(const char *path, unsigned flags);
 void mirror_add_entry(enum entry_kind kind, const char *path, const char *other, bool is_setup);
@@ -38,8 +40,9 @@ bool mirror_is_on_jobs_disk(const char *path);
 bool mirror_lend(const char *path, const char *blob);
 /* Returns the size that the script had given the file before the task wrote to it, or -1. */
 int64_t mirror_given_size(const struct output *output);
-/* Notes that size. Call this before the line appends to the file. */
-void mirror_look_for_given(const char *path);
+/* Notes that size. Call this before the line changes the file. A large file that the line removes
+ * or replaces gets no such note, since its successor would then need a copy. */
+void mirror_look_for_given(const char *path, bool is_removed);
 /* Returns whether the file begins with the copy, as far as the copy's last bytes tell. */
 bool mirror_has_grown(const char *path, const char *copy, int64_t copy_size);
 

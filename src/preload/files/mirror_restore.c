@@ -10,6 +10,7 @@
 #include "base/guess.h"
 #include "preload/files/job.h"
 #include "preload/files/mirror.h"
+#include "preload/files/writers.h"
 
 enum { HEADER_SLACK_BYTES = 64 }; /* The script's first line of a log may have a date or a host. */
 
@@ -83,6 +84,24 @@ static bool is_rightly_newer(const struct versions *file, const struct stat *sta
            !job_is_by_script(status->st_mtim, file->output->host);
 }
 
+/* Other jobs write while the script runs, too. The script has made a file before the line in the
+ * first allocation, or else it does not make that file now. Only ranks take note of that. */
+static bool is_by_another_job(const struct versions *file)
+{
+    const struct output *output = file->output;
+    int64_t size = file->now.st_size, given = mirror_given_size(output);
+    if (output->host || !S_ISREG(file->now.st_mode))
+        return false;
+    bool is_as_given = given >= 0 && size <= given + HEADER_SLACK_BYTES;
+    if (output->flags & OUTPUT_APPENDED) /* Another task's rollback takes its lines out. */
+        return file->now.st_ino == output->inode && !is_as_given;
+    if (output->flags & OUTPUT_LOG)
+        return false;
+    if (output->rank == LAUNCHER_RANK || size > MIRROR_SMALL_BYTES)
+        return given < 0 && size > file->size;
+    return !is_as_given || (size > file->size && file->size > given);
+}
+
 static enum verdict judge_changed(const struct versions *file)
 {
     const struct output *output = file->output;
@@ -99,16 +118,12 @@ static enum verdict judge_changed(const struct versions *file)
     if ((output->flags & OUTPUT_UNSURE) ||
         (has_grown && (has_other_writers || !file->copy.st_mode || files.job.ended_ns < 0)))
         return STAYS_CHANGED;
-    /* The rollback of another task takes its lines out of a shared file. */
-    int64_t given = mirror_given_size(output);
-    if ((output->flags & OUTPUT_APPENDED) && is_same_inode && !output->host &&
-        (given < 0 || now->st_size > given + HEADER_SLACK_BYTES)) {
-        if (files.job.ended_ns >= 0)
-            files_warn(file->path,
-                       "has been rewritten since the line appended to it, and stays so");
-        return STAYS_CHANGED;
-    }
-    return COMES_BACK;
+    if (!is_by_another_job(file))
+        return COMES_BACK;
+    if (files.job.ended_ns >= 0)
+        files_warn(file->path, "has been rewritten since the line %s it, and stays so",
+                   output->flags & OUTPUT_APPENDED ? "appended to" : "wrote");
+    return STAYS_CHANGED;
 }
 
 static enum verdict judge(const struct versions *file)
@@ -151,12 +166,13 @@ bool mirror_restore_lacks(const char *path, const struct output *output)
 
 /* ---- putting back ---- */
 
+/* The bytes may be somebody else's after all, so they outlast the job. */
 static bool put_aside(const char *path)
 {
     char aside[PATH_MAX];
-    return job_path(aside, JOB_FILES_COPIES "/replaced.%lld.%.150s",
-                    (long long)read_clock_ns(CLOCK_REALTIME), path_name(path)) &&
-           path_move(path, aside);
+    return job_path(aside, "replaced/%.150s.%lld", path_name(path),
+                    (long long)read_clock_ns(CLOCK_REALTIME)) &&
+           path_make_parents(aside) && path_move(path, aside);
 }
 
 /* A shell may have the file open. */
@@ -210,9 +226,10 @@ static int restore_file(const char *path, const struct output *output)
                    "has come back from a copy, and may lack the last lines before the failure");
     if (!files_follow(path))
         files_find_memory_folders();
-    if (source)
+    if (source) {
         path_date_directory(path);
-    else
+        writers_adopt(path);
+    } else
         files_warn(path, "%s, and has been %s since. onward has no copy of it",
                    output->flags & OUTPUT_UNSURE ? "was written while this line ran"
                                                  : "is an output of this line",

@@ -19,6 +19,7 @@ enum files_phase {
 
 /* The steps of a start before its first note. */
 enum { STEP_ROLLBACK = -2, STEP_SETUP = -1 };
+#define STEP_END INT64_MAX /* The launcher acts behind all steps of a start. */
 
 /* see job.h. The times are by the clock of the hosts. */
 struct files_job {

@@ -11,6 +11,7 @@
 #include "preload/files/appends.h"
 #include "preload/files/await.h"
 #include "preload/files/files.h"
+#include "preload/files/first_versions.h"
 #include "preload/files/job.h"
 #include "preload/files/made_inputs.h"
 #include "preload/files/mirror.h"
@@ -18,6 +19,7 @@
 #include "preload/files/past.h"
 #include "preload/files/prepared.h"
 #include "preload/files/undo.h"
+#include "preload/files/writers.h"
 
 /* A note's place in the task's history. The task's beginning lies before all entries. */
 struct moment {
@@ -30,6 +32,7 @@ struct rollback {
     struct moment note;
     struct entries history, records;
     struct table opaque, lost, ranges;
+    struct writers writers;
     int *leaders; /* for each rank; NULL unless the note was made in a batch job */
 };
 
@@ -166,6 +169,8 @@ static bool undo(struct rollback *rollback, const struct entry *entry)
 {
     enum entry_kind kind = entry->head.kind;
     struct table *ranges = &rollback->ranges;
+    if (!writers_allow(&rollback->writers, entry))
+        return true;
     if (kind == ENTRY_APPEND)
         return appends_collect(ranges, entry);
     if ((kind == ENTRY_LENGTH && *entry->other) || kind > ENTRY_OPAQUE)
@@ -233,6 +238,8 @@ static int cut_to_records(struct rollback *rollback)
         done = entry->path;
         if (!is_own(rollback, entry))
             name_unreachable(rollback, entry);
+        else if (!*entry->other && !writers_allow(&rollback->writers, entry))
+            continue;
         else if (!has_only_ranges(entry, records->at + records->count) &&
                  !undo_growth(entry->path, entry->head.number, &rollback->lost))
             return error_set_errno(&files.error, ONWARD_ERR_IO, errno,
@@ -324,6 +331,68 @@ static int gather_records(struct rollback *rollback)
             code = error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's files");
     }
     return code;
+}
+
+/* ---- other writers ---- */
+
+/* Ranks that write one file at their own positions change the bytes that the others have noted. */
+static bool list_unsure(const struct rollback *rollback, struct table *unsure)
+{
+    const struct entries *history = &rollback->history;
+    struct table open = {0};
+    bool has_memory = true;
+    for (size_t end = history->count; (end = previous(history, end, rollback->note)) > 0; end--) {
+        const struct entry *entry = &history->at[end - 1];
+        enum entry_kind kind = entry->head.kind;
+        if (entry_changes_file(kind) && kind != ENTRY_LENGTH)
+            has_memory &= table_add(unsure, entry->path) != NULL;
+    }
+    for (size_t i = 0; i < rollback->records.count; i++) {
+        const struct entry *entry = &rollback->records.at[i];
+        if (entry->head.kind == ENTRY_POSITION)
+            has_memory &=
+                table_add(table_find(&open, entry->path) ? unsure : &open, entry->path) != NULL;
+    }
+    table_clear(&open);
+    return has_memory;
+}
+
+static int find_writers(struct rollback *rollback)
+{
+    struct writers *writers = &rollback->writers;
+    const struct entries *history = writers->history = &rollback->history;
+    struct table unsure = {0};
+    while (writers->note_index < history->count &&
+           is_before(moment_of(&history->at[writers->note_index]), rollback->note))
+        writers->note_index++;
+    bool has_memory = writers_find(writers, is_own, rollback) && list_unsure(rollback, &unsure);
+    for (size_t i = 0; has_memory && i < rollback->records.count; i++) {
+        const struct entry *entry = &rollback->records.at[i];
+        if (entry->head.kind == ENTRY_POSITION && is_own(rollback, entry))
+            has_memory =
+                writers_check_open(writers, entry, !table_find_above(&unsure, entry->path));
+    }
+    table_clear(&unsure);
+    return has_memory
+               ? ONWARD_OK
+               : error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's files");
+}
+
+/* An automatic start goes on beside the other writer, as the plain job would have. */
+static int refuse_newer_output(const struct rollback *rollback)
+{
+    const char *path = rollback->writers.newer_output, *rule = getenv("ONWARD_IF_CHANGED");
+    if (!path || rollback->records.count == 0 || files.rank != 0 || files.job.takes_new_inputs ||
+        (rule && !strcmp(rule, "go-on")) ||
+        !first_versions_has_mark(files.run, FIRST_VERSIONS_BEGUN) ||
+        first_versions_has_mark(files.run, FIRST_VERSIONS_CHECKED))
+        return ONWARD_OK;
+    const char *rest = path_below(path, files.first_directory);
+    return error_set(&files.error, ONWARD_ERR_INPUT,
+                     "somebody else has written %.300s since the task did, and a resume may write "
+                     "over it. The saved state is kept. Move the other run's outputs away, or let "
+                     "`onward resume --if-changed go-on %.64s' go on with them",
+                     rest ? rest + 1 : path, path_name(files.run));
 }
 
 /* ---- in a batch job ---- */
@@ -418,6 +487,19 @@ static int undo_job_script(const struct rollback *rollback)
 
 /* ---- the work of a leader ---- */
 
+static int undo_all(struct rollback *rollback)
+{
+    int code = undo_history(rollback);
+    if (code == ONWARD_OK)
+        code = cut_to_records(rollback);
+    writers_end(&rollback->writers, &rollback->records);
+    for (struct row *row = NULL; (row = table_next(&rollback->lost, row));)
+        if (!path_below(row->path, files.run))
+            files_warn(row->path, "cannot be put back as it was at the copy: %s",
+                       (const char *)row->value);
+    return code;
+}
+
 static int put_back(struct rollback *rollback)
 {
     bool has_mirror = files.job.is_on && rollback->records.count > 0;
@@ -426,15 +508,15 @@ static int put_back(struct rollback *rollback)
         if (rollback->history.at[i].head.kind == ENTRY_BASE)
             rollback->note = (struct moment){rollback->history.at[i].head.start, STEP_SETUP};
     if (code == ONWARD_OK)
-        code = undo_history(rollback);
+        code = find_writers(rollback);
     if (code == ONWARD_OK)
-        code = cut_to_records(rollback);
+        code = refuse_newer_output(rollback);
+    if (code == ONWARD_OK && files.rank == 0 && rollback->records.count > 0)
+        journal_add(ENTRY_RESTORE, files.run, "", RESTORE_BEGUN);
+    if (code == ONWARD_OK)
+        code = undo_all(rollback);
     if (code == ONWARD_OK && has_mirror)
         mirror_update();
-    for (struct row *row = NULL; (row = table_next(&rollback->lost, row));)
-        if (!path_below(row->path, files.run))
-            files_warn(row->path, "cannot be put back as it was at the copy: %s",
-                       (const char *)row->value);
     return code;
 }
 
@@ -485,6 +567,61 @@ static int follow_call(struct rollback *rollback, struct entries *view)
     return code == ONWARD_OK && leader > 0 ? await_view(leader, view) : code;
 }
 
+static void free_rollback(struct rollback *rollback)
+{
+    entries_free(&rollback->history);
+    entries_free(&rollback->records);
+    table_clear(&rollback->opaque);
+    table_clear(&rollback->lost);
+    table_clear(&rollback->ranges);
+    writers_free(&rollback->writers);
+    free(rollback->leaders);
+}
+
+/* Returns the first of the last starts whose restores have all failed, or -1. */
+static int64_t find_first_failure(const struct entries *history)
+{
+    int64_t first = -1;
+    for (size_t end = history->count; end > 0;) {
+        int64_t start = history->at[end - 1].head.start;
+        bool stages[RESTORE_TAKEN_BACK + 1] = {false}, has_worked = false;
+        for (; end > 0 && history->at[end - 1].head.start == start; end--) {
+            const struct entry_head *head = &history->at[end - 1].head;
+            if (head->kind == ENTRY_RESTORE && (uint64_t)head->number <= RESTORE_TAKEN_BACK)
+                stages[head->number] = true;
+            has_worked |= head->kind == ENTRY_BASE || entry_changes_file(head->kind);
+        }
+        if (stages[RESTORE_TAKEN_BACK] || (stages[RESTORE_ARRIVED] && !stages[RESTORE_FAILED]) ||
+            (!stages[RESTORE_BEGUN] && has_worked))
+            break;
+        first = stages[RESTORE_BEGUN] ? start : first;
+    }
+    return first;
+}
+
+/* The launcher stands in for rank 0, behind all steps of the last start. So the next rollback
+ * undoes this work first. */
+int rollback_take_back(void)
+{
+    struct rollback rollback = {.writers.gives_back = true};
+    int code = read_starts(&rollback, &(int){0});
+    rollback.note = (struct moment){find_first_failure(&rollback.history), STEP_ROLLBACK};
+    if (code == ONWARD_OK && rollback.note.start >= 0) {
+        files.rank = 0;
+        files.start = rollback.history.at[rollback.history.count - 1].head.start;
+        if (!path_format(files.own, "%s/files/%lld", files.run, (long long)files.start) ||
+            !journal_add(ENTRY_RESTORE, files.run, "", RESTORE_TAKEN_BACK))
+            code = error_set_errno(&files.error, ONWARD_ERR_IO, errno, "%.500s", files.own);
+        if (code == ONWARD_OK)
+            code = find_writers(&rollback);
+        if (code == ONWARD_OK)
+            code = undo_all(&rollback);
+        journal_close();
+    }
+    free_rollback(&rollback);
+    return code;
+}
+
 int rollback_run(const void *record, size_t size, struct entries *view)
 {
     char name[32];
@@ -505,11 +642,6 @@ int rollback_run(const void *record, size_t size, struct entries *view)
         code = await_announced("view", view);
     if (code == ONWARD_OK && view->count > 1 && view->at[1].head.kind == ENTRY_LEADER)
         code = follow_call(&rollback, view);
-    entries_free(&rollback.history);
-    entries_free(&rollback.records);
-    table_clear(&rollback.opaque);
-    table_clear(&rollback.lost);
-    table_clear(&rollback.ranges);
-    free(rollback.leaders);
+    free_rollback(&rollback);
     return code;
 }

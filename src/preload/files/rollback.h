@@ -18,6 +18,9 @@
 
 /* `record` is NULL for the task's beginning. Returns an enum onward_error. */
 int rollback_run(const void *record, size_t size, struct entries *view);
+/* The task has failed. If its last starts have all failed to restore, the launcher undoes their
+ * rollbacks, so that the program can go on from its own files. Returns an enum onward_error. */
+int rollback_take_back(void);
 /* Gives the launcher the entries of all starts, in their order. */
 int rollback_read_history(struct entries *history);
 

@@ -39,7 +39,7 @@ static void add_log(const struct stream_file *file, int fd, bool restores)
     log->pipe = file->pid != files.pid ? fd : 0;
     log->is_emptied = !file->appends || path_exists(by_name);
     if (!restores && !log->is_emptied)
-        mirror_look_for_given(file->path);
+        mirror_look_for_given(file->path, false);
     /* The task begins anew, and prints all lines again. */
     if (!restores && !*files.candidate && unlink(by_inode) == 0 && truncate(file->path, 0) != 0)
         files_warn(file->path, "has some lines twice: %s", strerror(errno));

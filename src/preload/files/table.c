@@ -9,12 +9,17 @@
 enum { FIRST_BUCKETS = 16 };
 
 /* FNV-1a. */
-uint64_t table_hash(const char *text)
+uint64_t table_hash_bytes(const void *bytes, size_t size)
 {
     uint64_t hash = 0xcbf29ce484222325u;
-    for (; *text; text++)
-        hash = (hash ^ (unsigned char)*text) * 0x100000001b3u;
+    for (size_t i = 0; i < size; i++)
+        hash = (hash ^ ((const unsigned char *)bytes)[i]) * 0x100000001b3u;
     return hash;
+}
+
+uint64_t table_hash(const char *text)
+{
+    return table_hash_bytes(text, strlen(text));
 }
 
 static struct row **bucket_of(const struct table *table, const char *path)

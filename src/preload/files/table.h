@@ -21,6 +21,7 @@ struct table {
 };
 
 uint64_t table_hash(const char *text);
+uint64_t table_hash_bytes(const void *bytes, size_t size);
 
 struct row *table_find(const struct table *table, const char *path);
 /* Returns the row of the path or of its nearest ancestor, or NULL. */

@@ -29,9 +29,12 @@ bool is_database_at(const char *path)
 static bool name_cut(char *blob, const char *path)
 {
     static unsigned long serial;
-    return path_format(blob, "%s/cut/%.200s.%d.%lu", files.own, path_name(path), files.rank,
-                       ++serial) &&
-           path_make_parents(blob);
+    do /* The launcher adds to the folder of a failed restore. */
+        if (!path_format(blob, "%s/cut/%.200s.%d.%lu", files.own, path_name(path), files.rank,
+                         ++serial))
+            return false;
+    while (path_exists(blob));
+    return path_make_parents(blob);
 }
 
 /* A user's file that resists is a warning, and no reason to end the task. */
@@ -42,7 +45,9 @@ static bool give_up(const char *path, const char *reason, struct table *lost)
 
 static bool move(const char *from, const char *to, const char *user_path, struct table *lost)
 {
-    if (!journal_add(ENTRY_MOVE, from, to, 0))
+    struct stat status;
+    bool is_directory = lstat(from, &status) == 0 && S_ISDIR(status.st_mode);
+    if (!journal_add(ENTRY_MOVE, from, to, is_directory ? MOVES_DIRECTORY : 0))
         return false;
     if (path_make_parents(to) && path_move(from, to))
         return true;

@@ -22,6 +22,7 @@
 #include "preload/files/files.h"
 #include "preload/files/first_inputs.h"
 #include "preload/files/follow.h"
+#include "preload/files/stamps.h"
 
 #define PRELOAD "LD_PRELOAD="
 #define FOLLOW "ONWARD_FOLLOW="
@@ -141,21 +142,34 @@ static char *const *prepare(struct launch *launch, const char *path, bool search
     return list;
 }
 
-#define EXECUTES(name, searches, parameters, ...)                                                  \
+/* The next program holds the files again that it inherits. A child of vfork holds none. */
+static void leave_files(void)
+{
+    if (!call_is_watched() || getpid() != files.pid)
+        return;
+    files_lock();
+    if (!files_are_repeated())
+        stamps_leave_all(NULL);
+    files_unlock();
+}
+
+#define EXECUTES(name, searches, ends, parameters, ...)                                            \
     WRAPPER(int, name, LIST parameters, char *const *words, char *const *given)                    \
     {                                                                                              \
         struct launch launch;                                                                      \
         char *list[count_words(given) + 3];                                                        \
         char *const *variables = prepare(&launch, path, searches, given, list);                    \
+        if (ends)                                                                                  \
+            leave_files();                                                                         \
         return NEXT(name)(__VA_ARGS__, words, variables);                                          \
     }
 
 /* clang-format off */
-EXECUTES(execve, false, (const char *path), launch.path)
-EXECUTES(execvpe, true, (const char *path), launch.path)
-EXECUTES(posix_spawn, false, (pid_t *pid, const char *path, const void *actions, const void *how),
+EXECUTES(execve, false, true, (const char *path), launch.path)
+EXECUTES(execvpe, true, true, (const char *path), launch.path)
+EXECUTES(posix_spawn, false, false, (pid_t *pid, const char *path, const void *actions, const void *how),
          pid, launch.path, actions, how)
-EXECUTES(posix_spawnp, true, (pid_t *pid, const char *path, const void *actions, const void *how),
+EXECUTES(posix_spawnp, true, false, (pid_t *pid, const char *path, const void *actions, const void *how),
          pid, launch.path, actions, how)
 SAME_AS(int, execv, (const char *path, char *const *words), wrap_execve(path, words, environ))
 SAME_AS(int, execvp, (const char *path, char *const *words), wrap_execvpe(path, words, environ))
@@ -307,7 +321,9 @@ __attribute__((destructor)) static void end_program(void)
         return;
     fflush(stdout);
     call_lock();
+    call_flush_streams();
     journal_pass_mark();
     follow_claim_unseen();
     files_unlock();
+    leave_files();
 }

@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/random.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -107,6 +108,53 @@ WRAPPER(int, fclose, FILE *stream)
     return (int)call_note_result(failure ? EOF : result);
 }
 
+WRAPPER(int, close, int fd)
+{
+    call_releases(fd, true);
+    return NEXT(close)(fd);
+}
+
+/* Another job may write the file as soon as it gets the lock. */
+WRAPPER(int, flock, int fd, int operation)
+{
+    if (operation & LOCK_UN)
+        call_releases(fd, false);
+    return NEXT(flock)(fd, operation);
+}
+
+WRAPPER(int, lockf, int fd, int command, off_t length)
+{
+    if (command == F_ULOCK)
+        call_releases(fd, false);
+    return NEXT(lockf)(fd, command, length);
+}
+
+/* The C library reads the third argument as a pointer for all commands, too. */
+#define CONTROLS(name)                                                                             \
+    WRAPPER(int, name, int fd, int command, ...)                                                   \
+    {                                                                                              \
+        va_list arguments;                                                                         \
+        va_start(arguments, command);                                                              \
+        struct flock *argument = va_arg(arguments, struct flock *);                                \
+        va_end(arguments);                                                                         \
+        if (unlocks(command, argument))                                                            \
+            call_releases(fd, false);                                                              \
+        return NEXT(name)(fd, command, argument);                                                  \
+    }
+
+static bool unlocks(int command, const struct flock *lock)
+{
+    return (command == F_SETLK || command == F_SETLKW || command == F_OFD_SETLK ||
+            command == F_OFD_SETLKW) &&
+           lock && lock->l_type == F_UNLCK;
+}
+
+/* clang-format off */
+CONTROLS(fcntl)
+CONTROLS(fcntl64)
+SAME_AS(int, lockf64, (int fd, int command, off_t length), wrap_lockf(fd, command, length))
+/* clang-format on */
+
 WRAPPER(int, fseeko, FILE *stream, off_t offset, int whence)
 {
     return NEXT(fseeko)(stream, offset, whence) == 0 && call_stream_moved(stream) ? 0 : -1;
@@ -206,9 +254,11 @@ WRAPPER(ssize_t, writev, int fd, const struct iovec *pieces, int count)
             call_write(fd, offset, (int64_t)(length)) ? NEXT(name) arguments : -1);                \
     }
 #define AT_MOST(size) ((size) < INT64_MAX ? (size) : INT64_MAX)
-#define DUPLICATES(name, parameters, arguments)                                                    \
+#define DUPLICATES(name, closed, parameters, arguments)                                            \
     WRAPPER(int, name, LIST parameters)                                                            \
     {                                                                                              \
+        if ((closed) != fd)                                                                        \
+            call_releases(closed, true);                                                           \
         int result = NEXT(name) arguments;                                                         \
         call_duplicated(fd, result);                                                               \
         return result;                                                                             \
@@ -240,7 +290,7 @@ WRITES(int, aio_write64, job->aio_fildes, job->aio_offset, job->aio_nbytes, (str
        (job))
 WRITES(int, ftruncate, fd, length, INT64_MAX, (int fd, off_t length), (fd, length))
 WRITES(int, ftruncate64, fd, length, INT64_MAX, (int fd, off_t length), (fd, length))
-DUPLICATES(dup, (int fd), (fd))
-DUPLICATES(dup2, (int fd, int to), (fd, to))
-DUPLICATES(dup3, (int fd, int to, int flags), (fd, to, flags))
+DUPLICATES(dup, -1, (int fd), (fd))
+DUPLICATES(dup2, to, (int fd, int to), (fd, to))
+DUPLICATES(dup3, to, (int fd, int to, int flags), (fd, to, flags))
 /* clang-format on */

@@ -49,10 +49,11 @@ def _hook_safetensors(module: Any) -> None:
     @functools.wraps(plain)
     def serialize_file(data: Any, filename: Any, *arguments: Any, **options: Any) -> Any:
         unfinished = f"{os.fspath(filename)}.{os.urandom(4).hex()}"
-        with open(unfinished, "xb") as file:
-            real = place_of(file.fileno())  # A repeated setup writes elsewhere.
+        file = open(unfinished, "xb")
+        real = place_of(file.fileno())  # A repeated setup writes elsewhere.
         try:
             with suspended():
+                file.close()  # If the library saw this, it would take the later bytes for somebody else's.
                 plain(data, real, *arguments, **options)
             os.replace(unfinished, filename)
         except BaseException:

@@ -93,6 +93,8 @@ is '{(777, -5), (50001, 99)} < {tuple(point) for point in t["curves"][0]["points
 [ "$(wc -c <"$work/page.html")" -lt 1000000 ] || fail "the page about 100,000 events has $(wc -c <"$work/page.html") bytes"
 
 refused; refused nobody; refused mlp nobody; refused mlp --nonsense; refused mlp -o "$work/no/page.html"
+echo '<!DOCTYPE html><title>Report</title>My results' >"$work/report.html"; refused mlp -o "$work/report.html"
+grep -q 'My results' "$work/report.html" || fail "a page of the user's was replaced"
 mkfifo "$work/pipe"; refused mlp -o "$work/pipe"; refused mlp -o "$work/farm/task.yaml"
 "$onward" report mlp -o - | cmp -s - /dev/null && fail "-o -: expected the page on standard output"
 "$onward" report mlp -o - >/dev/full 2>"$work/full.log"

@@ -108,7 +108,7 @@ START_TEST(notes_are_restored_in_any_order)
     for (int i = 0; i < 7; i++) {
         char paths[64], text[] = {(char)('0' + steps[i]), '\0'};
         START (2 + 2 * i, steps[i]) {
-            ck_assert_ptr_null(onward_files_warning());
+            ck_assert_pstr_eq(onward_files_warning(), NULL);
             arrive();
             put("log", "a", "x");
             put("status", "w", "x");
