@@ -36,6 +36,7 @@ libbase_la_SOURCES = \
 	src/base/stream_files.c \
 	src/base/stream_files.h \
 	src/base/job_step.h \
+	src/base/private_mode.h \
 	src/base/recipe_notes.h \
 	src/base/mounts.h \
 	src/base/old_libc.h \

@@ -54,7 +54,7 @@ static void leave_note(enum guess id)
     if (!*folder || !*subjects[id])
         return;
     snprintf(path, sizeof path, "%s/%s" GUESS_SUFFIX, folder, names[id]);
-    syscall(SYS_mkdirat, AT_FDCWD, folder, 0777);
+    syscall(SYS_mkdirat, AT_FDCWD, folder, 0700);
     syscall(SYS_symlinkat, subjects[id], AT_FDCWD, path);
     errno = reason;
 }

@@ -24,6 +24,7 @@ static const struct {
     {PATH_OF_LIBRARY, FOLDER, "/wandb|/mlruns"},
     {PATH_OF_LIBRARY, FOLDER_BEGINNING, "/torchinductor_|/models--|/datasets--"},
     {PATH_OF_LIBRARY, NAME, "@(*.lock|*-journal|*-wal|*-shm|.nfs*)"},
+    {PATH_CREDENTIALS, NAME, "@(.env?(.*)|.netrc|.pgpass|.git-credentials)"},
     {PATH_PYTHON, NAME, "*.py?(c)"},
     {PATH_SHELL_SCRIPT, NAME, "*.?(ba)sh"},
     {PATH_LIBRARY_TEMPORARY, NAME,

@@ -25,6 +25,7 @@ enum path_trait {
     PATH_CACHE = 1 << 14, /* prepared data */
     PATH_CHECKPOINT = 1 << 15,
     PATH_OF_DAY = 1 << 16, /* It has the eight digits of a date, so many jobs may share it. */
+    PATH_CREDENTIALS = 1 << 18,
     /* by the whole text, which is to be a short relative path */
     PATH_OUTPUT = 1 << 17
 };

@@ -53,7 +53,7 @@ comes_true 60 test -e "$work/beside.0" -a -e "$work/beside.1" || fail "another s
 release_end
 job_ends 120 "$job" COMPLETED 0:0
 [ "$(workers beside)" = 2 ] || fail "$(workers beside) workers, expected 2 and a spare"
-[ "$(stat -c %a "$work/beside/events.jsonl")" = 640 ] || fail "the umask does not count"
+[ "$(stat -c %a "$work/beside/status.json")" = 640 ] || fail "the umask does not count"
 equal reference beside
 clean_nodes n0 n1 n2 n3
 

@@ -70,7 +70,7 @@ def ask(kind: str, limit_s: float = _LAUNCHER_S, is_wanted: Wanted = None, **fie
 # ---- the board: a value is a text that is not empty ----------------------------------------------
 def _read_file(path: str) -> Optional[str]:
     with contextlib.suppress(FileNotFoundError):
-        os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)  # NFS would remember a missing folder,
+        os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)  # NFS would remember a missing folder,
         if os.path.basename(path) in os.listdir(os.path.dirname(path)):  # and forgets a missing file so.
             with open(path) as file:
                 return file.read() or None
@@ -78,7 +78,7 @@ def _read_file(path: str) -> Optional[str]:
 
 
 def _put_file(path: str, value: str, replaces: bool) -> None:
-    os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
+    os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)
     draft = f"{path}.{os.urandom(8).hex()}" if replaces else path
     with contextlib.suppress(FileExistsError), open(draft, "x") as file:
         file.write(value)

@@ -18,7 +18,7 @@ _ANSWER_S, SAVER_S = 2, 900  # in which the launcher has answered, and a worker 
 
 def _replace(directory: str, name: str, *pieces: Union[bytes, memoryview]) -> None:
     """The launcher acts on the files in RUN/evidence, so no other user may write them."""
-    os.makedirs(os.path.join(directory, "evidence"), 0o755, exist_ok=True)
+    os.makedirs(os.path.join(directory, "evidence"), 0o700, exist_ok=True)
     path = os.path.join(directory, "evidence", name)
     try:
         with open(f"{path}.draft", "wb", opener=lambda draft, flags: os.open(draft, flags, 0o644)) as file:

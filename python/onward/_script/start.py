@@ -67,7 +67,7 @@ class Start:
 
     def _hook_script(self, record: Any) -> None:
         run, facts = self.run, self.member.facts
-        os.makedirs(os.path.join(run, "script"), exist_ok=True)
+        os.makedirs(os.path.join(run, "script"), 0o700, exist_ok=True)
         rewriting.learned.update(rewriting.read_learned(run), (self.manifest or {}).get("learned", ()))
         self.imports = preload.Recorder()
         self.trackers = Trackers(self.own_file("trackers"))

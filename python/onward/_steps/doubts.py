@@ -37,6 +37,7 @@ class Doubts:
         """As warn(), for a model that may be wrong. The task keeps the first such text."""
         if text not in self._said and self._runtime.is_launched:
             with contextlib.suppress(OSError):  # Another worker was first, or the disk is full.
-                with open(os.path.join(self._runtime.directory, _FILE), "x") as file:
+                with open(os.path.join(self._runtime.directory, _FILE), "x",
+                          opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
                     file.write(text + "\n")
         self.warn(text)

@@ -44,7 +44,7 @@ class Compiling:
         self._runtime.busy()
         try:
             if saved := torch.compiler.save_cache_artifacts():
-                with open(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644), "wb") as file:
+                with open(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
                     file.write(saved[0])
                 os.rename(draft, path)
         except OSError as error:

@@ -62,7 +62,7 @@ def mpi_shown() -> Iterator[None]:
 def path(name: str) -> str:
     """A file that the trainers of all workers share."""
     folder = os.path.join(directory() or "", "trainer")
-    os.makedirs(folder, 0o755, exist_ok=True)
+    os.makedirs(folder, 0o700, exist_ok=True)
     return os.path.join(folder, name)
 
 

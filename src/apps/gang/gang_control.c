@@ -13,6 +13,7 @@
 #include "apps/gang/gang_address.h"
 #include "apps/gang/gang_logs.h"
 #include "base/clock.h"
+#include "base/private_mode.h"
 #include "runtime/controller/awaited.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir.h"
@@ -123,7 +124,8 @@ int64_t gang_lead(void *context)
         control->restarts = 0;
     json_decref(gang);
     snprintf(path, sizeof path, "%s/restart", run);
-    mkdir(path, 0755); /* ONWARD_RESTART_DIR; the command will report a failure */
+    mkdir(path,
+          private_mode(path, 0755)); /* ONWARD_RESTART_DIR; the command will report a failure */
     control->base_s = control->base_s < RUNDIR_ENDLESS_STEPS ? control->base_s : 0;
     return steps(control);
 }

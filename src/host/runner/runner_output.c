@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/private_mode.h"
 #include "host/runner/runner_output.h"
 
 enum { PIECE_BYTES = 1 << 18 };
@@ -80,7 +81,7 @@ static int make_parent(const char *path)
     if (!slash)
         return 0;
     *slash = '\0';
-    return mkdir(directory, 0755) == 0 || errno == EEXIST ? 0 : errno;
+    return mkdir(directory, private_mode(directory, 0755)) == 0 || errno == EEXIST ? 0 : errno;
 }
 
 static int open_file(struct runner_output *output, const char *path, int flags)

@@ -205,7 +205,9 @@ static int make_shelf(const char *directory, const struct batch_job *job, char s
     if (code == ONWARD_OK)
         code = file_join(shelf, PATH_MAX, base, name, error);
     if (code == ONWARD_OK)
-        code = file_make_directories(shelf, error);
+        code = rundir_make_base(base, error);
+    if (code == ONWARD_OK && mkdir(shelf, 0700) != 0 && errno != EEXIST) /* It has commands. */
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%.400s", shelf);
     if (code == ONWARD_OK && (lstat(shelf, &status) != 0 || status.st_uid != geteuid()))
         return error_set(error, ONWARD_ERR_INPUT, "%.400s: expected a folder of yours", shelf);
     return code;

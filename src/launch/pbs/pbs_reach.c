@@ -5,6 +5,7 @@
  * that the job was submitted with. So the PBS task runs onward-host, which connects back once for
  * each standard stream. It receives the job script's variables, and then becomes the command. */
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -51,6 +52,37 @@ static bool make_token(char token[TOKEN_BYTES])
     return true;
 }
 
+/* Any user can read a command line, and a PBS task gets neither input nor variables. So the token
+ * waits in a private file, beside the run directories that all hosts share. */
+static bool store_token(const char token[TOKEN_BYTES], char path[PATH_MAX])
+{
+    const char *const folders[] = {getenv("ONWARD_DIR"), getenv("PBS_O_WORKDIR"), getenv("HOME")};
+    int fd = -1;
+    errno = ENOENT;
+    for (size_t i = 0; fd < 0 && i < sizeof folders / sizeof *folders; i++)
+        if (folders[i] && *folders[i] == '/' &&
+            snprintf(path, PATH_MAX, "%s/.onward-token-XXXXXX", folders[i]) < PATH_MAX)
+            fd = mkostemp(path, O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool is_written = write(fd, token, TOKEN_BYTES) == TOKEN_BYTES;
+    if (close(fd) == 0 && is_written)
+        return true;
+    unlink(path);
+    return false;
+}
+
+static bool load_token(const char *path, char token[TOKEN_BYTES])
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool is_read = fd >= 0 && read(fd, token, TOKEN_BYTES) == TOKEN_BYTES;
+    if (!is_read)
+        say("onward-host answer: %s: expected a token, in a folder that all hosts share", path);
+    if (fd >= 0)
+        close(fd);
+    return is_read;
+}
+
 /* Listens on a free port and writes its number to `port`. Returns the socket, or -1 on failure. */
 static int listen_somewhere(char *port, size_t port_bytes)
 {
@@ -60,13 +92,13 @@ static int listen_somewhere(char *port, size_t port_bytes)
     return fd;
 }
 
-/* Starts: pbs_tmrsh HOST onward-host answer SELF PORT TOKEN COMMAND...
+/* Starts: pbs_tmrsh HOST onward-host answer SELF PORT TOKEN_FILE COMMAND...
  * Standard input and output are for the command alone. */
-static int start_caller(struct child *caller, int argc, char **argv, char *port, char *token,
+static int start_caller(struct child *caller, int argc, char **argv, char *port, char *token_file,
                         struct error *error)
 {
     char program[PATH_MAX] = "", self[256];
-    char *words[MAX_WORDS + 8] = {"pbs_tmrsh", argv[0], program, "answer", self, port, token};
+    char *words[MAX_WORDS + 8] = {"pbs_tmrsh", argv[0], program, "answer", self, port, token_file};
     const struct child_plan plan = {.arguments = words,
                                     .input = CHILD_NULL,
                                     .output = STDERR_FILENO,
@@ -151,7 +183,7 @@ static void move(struct flow *flow, int fd)
 
 /* Relays the streams until the PBS task has ended and all output has arrived. The task's
  * connections may show up one turn after its exit. */
-static int relay(int listener, const char *token, struct child *caller)
+static int relay(int listener, const char *token, const char *token_file, struct child *caller)
 {
     struct flow flows[STREAMS] = {{.socket = -1}, {.socket = -1}, {.socket = -1}};
     for (;;) {
@@ -171,6 +203,8 @@ static int relay(int listener, const char *token, struct child *caller)
                 move(&flows[i], fds[i].fd);
         if (fds[STREAMS].revents)
             accept_stream(listener, token, flows);
+        if (fds[STREAMS].revents && flows[STDIN_FILENO].socket >= 0)
+            unlink(token_file);
         child_await(caller, 0);
     }
     return child_exit_code(caller->status);
@@ -178,7 +212,7 @@ static int relay(int listener, const char *token, struct child *caller)
 
 int pbs_reach(int argc, char **argv)
 {
-    char token[TOKEN_BYTES], port[8];
+    char token[TOKEN_BYTES], token_file[PATH_MAX], port[8];
     struct child caller;
     struct error error;
     if (argc < 2 || argc > MAX_WORDS || !getenv("PBS_NODEFILE")) {
@@ -190,10 +224,18 @@ int pbs_reach(int argc, char **argv)
         say("onward-host reach: no socket for the output: %m");
         return 1;
     }
-    if (start_caller(&caller, argc, argv, port, token, &error) == ONWARD_OK)
-        return relay(listener, token, &caller);
-    say("onward-host reach: %s", error.text);
-    return error.code == ONWARD_ERR_NOT_FOUND ? NOT_EXECUTED : 1;
+    if (!store_token(token, token_file)) {
+        say("onward-host reach: expected to write a file in ONWARD_DIR, PBS_O_WORKDIR or HOME: %m");
+        return 1;
+    }
+    int code = start_caller(&caller, argc, argv, port, token_file, &error);
+    int exit_code = code == ONWARD_OK              ? relay(listener, token, token_file, &caller)
+                    : code == ONWARD_ERR_NOT_FOUND ? NOT_EXECUTED
+                                                   : 1;
+    if (code != ONWARD_OK)
+        say("onward-host reach: %s", error.text);
+    unlink(token_file);
+    return exit_code;
 }
 
 static int call(const char *host, const char *port)
@@ -248,13 +290,14 @@ static char *join_words(int count, char **words)
 
 int pbs_answer(int argc, char **argv)
 {
-    if (argc < 4 || strlen(argv[2]) != TOKEN_BYTES - 1) {
-        say("onward-host answer: expected HOST PORT TOKEN COMMAND, from onward-host reach");
+    if (argc < 4) {
+        say("onward-host answer: expected HOST PORT TOKEN_FILE COMMAND, from onward-host reach");
         return EXIT_USAGE;
     }
     alarm((unsigned)call_limit_s);
     char *command = join_words(argc - 3, argv + 3), hello[TOKEN_BYTES + 1];
-    memcpy(hello, argv[2], TOKEN_BYTES);
+    if (!load_token(argv[2], hello))
+        return 1;
     for (int stream = 0; stream < STREAMS; stream++) {
         int fd = command ? call(argv[0], argv[1]) : -1;
         hello[TOKEN_BYTES] = (char)stream;

@@ -91,6 +91,7 @@ static void keep_named(void *context, const char *word, const char *path, const 
         keep(keeping, word, real);
         library_visit(real, keep_library, keeping);
     } else if (start->has_shells && is_shell_script(real) && !is_installed(real) &&
+               first_versions_privacy(&status) != PRIVATE_ON_PURPOSE &&
                (start->job_begin_s <= 0 || (double)status.st_mtime < start->job_begin_s)) {
         first_versions_keep(start->run, real, &status, true, 0);
     }

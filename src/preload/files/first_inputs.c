@@ -111,13 +111,24 @@ bool first_inputs_may_be(const char *path, bool opens)
            (first_inputs_are_shown() || (opens && inputs.has_setup) || is_code(path));
 }
 
-/* A site's files are updated for good reasons, and so are the credentials in a home directory. */
+/* A task that runs within a hidden folder of the home has its code there. */
+static bool is_hidden_at_home(const char *path)
+{
+    char home[PATH_MAX];
+    const char *given = getenv("HOME");
+    if (!strstr(path, "/.") || !given || !realpath(given, home))
+        return false;
+    const char *rest = path_below(path, home), *work = path_below(files.first_directory, home);
+    return rest && begins_with(rest, "/.") &&
+           !(work && begins_with(work, "/.") && path_below(path, files.first_directory));
+}
+
+/* A site's files are updated for good reasons, and so are credentials. */
 static bool is_users_own(const char *path, const struct stat *status)
 {
-    const char *home = getenv("HOME"), *rest = home ? path_below(path, home) : NULL;
     return S_ISREG(status->st_mode) && (status->st_uid != 0 || geteuid() == 0) &&
-           !path_is(path, PATH_OF_RUNTIME | PATH_IN_REPOSITORY) &&
-           !(rest && begins_with(rest, "/.") && !path_below(path, files.first_directory));
+           !path_is(path, PATH_OF_RUNTIME | PATH_IN_REPOSITORY | PATH_CREDENTIALS) &&
+           !is_hidden_at_home(path);
 }
 
 /* A loading process reads items, and a younger file may be one that the task has made. */
@@ -133,7 +144,12 @@ static bool keep(const char *path, const struct stat *status, bool opens)
         (is_data && (!inputs.has_setup || getpid() != inputs.pid ||
                      time_ns(status->st_ctim) > inputs.begun_ns)))
         return false;
-    bool copies = weight <= MOST_COPIED_BYTES - inputs.copied_bytes;
+    /* A checksum guards what may be a setting as well as a secret. */
+    enum privacy privacy = first_versions_privacy(status);
+    if (is_data && privacy == PRIVATE_ON_PURPOSE)
+        return false;
+    bool copies = weight <= MOST_COPIED_BYTES - inputs.copied_bytes &&
+                  (privacy == PRIVATE_NOT || (privacy == PRIVATE_BY_UMASK && !is_data));
     int64_t summed_bytes = size <= MOST_SUMMED_BYTES - inputs.summed_bytes ? size : SAMPLED_BYTES;
     if (first_versions_keep(files.run, path, status, copies, summed_bytes)) {
         ++*count;
@@ -199,7 +215,8 @@ int first_inputs_end_setup(void)
     const char *rest = path_below(inputs.lost, files.first_directory);
     return error_set(
         &files.error, ONWARD_ERR_INPUT,
-        "%.300s has changed since the task began, and was too large to be kept. The saved "
+        "%.300s has changed since the task began, and was too large or too private to be kept. The "
+        "saved "
         "state is kept. Put the file back, or let `onward resume --if-changed go-on %.64s' take "
         "the new one",
         rest ? rest + 1 : inputs.lost, path_name(files.run));

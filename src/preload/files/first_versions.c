@@ -132,6 +132,24 @@ static bool equals_sum(const char *path, const struct stat *status, const char *
 
 /* ---- versions ---- */
 
+/* umask() cannot ask without setting, which another thread would feel. */
+enum privacy first_versions_privacy(const struct stat *status)
+{
+    char text[512];
+    const mode_t others_read = S_IRGRP | S_IROTH;
+    if (status->st_mode & others_read)
+        return PRIVATE_NOT;
+    int fd = open("/proc/self/status", O_RDONLY | O_CLOEXEC);
+    ssize_t count = fd >= 0 ? read(fd, text, sizeof text - 1) : 0;
+    if (fd >= 0)
+        close(fd);
+    text[count > 0 ? count : 0] = '\0';
+    const char *line = strstr(text, "\nUmask:");
+    return line && !(others_read & ~(mode_t)strtol(line + strlen("\nUmask:"), NULL, 8))
+               ? PRIVATE_BY_UMASK
+               : PRIVATE_ON_PURPOSE;
+}
+
 /* The link is made atomically, and so elects the one of all ranks that does the work. */
 bool first_versions_keep(const char *run, const char *path, const struct stat *status, bool copies,
                          int64_t summed_bytes)

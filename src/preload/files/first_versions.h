@@ -41,6 +41,14 @@ bool first_versions_path(char *place, const char *run, const char *name, const c
 void first_versions_mark(const char *run, const char *name);
 bool first_versions_has_mark(const char *run, const char *name);
 
+enum privacy {
+    PRIVATE_NOT,
+    PRIVATE_BY_UMASK,  /* Only the owner may read the file, as all others of this user. */
+    PRIVATE_ON_PURPOSE /* The umask would have let others read it. */
+};
+
+enum privacy first_versions_privacy(const struct stat *status);
+
 /* Copies the file, or else sums up to `summed_bytes` of it. Returns false if it is known already.
  */
 bool first_versions_keep(const char *run, const char *path, const struct stat *status, bool copies,

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/private_mode.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_master.h"
@@ -445,7 +446,7 @@ static int set_aside(const char *run, int64_t step, const char *folder, struct e
         checkpoint_master_path, checkpoint_mark_path, checkpoint_shards_path};
     char path[PATH_MAX], target[PATH_MAX];
     int code = file_join(target, sizeof target, run, folder, error);
-    if (code == ONWARD_OK && mkdir(target, 0755) != 0 && errno != EEXIST)
+    if (code == ONWARD_OK && mkdir(target, private_mode(target, 0755)) != 0 && errno != EEXIST)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot create", target);
     for (size_t i = 0; i < sizeof finders / sizeof *finders && code == ONWARD_OK; i++)
         if ((code = finders[i](path, run, step, error)) == ONWARD_OK)

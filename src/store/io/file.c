@@ -16,6 +16,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/private_mode.h"
+
 enum {
     MAX_OPEN_DIRECTORIES = 16,
     TEMPORARY_ATTEMPTS = 16,
@@ -63,7 +65,7 @@ int file_sync_directory(const char *path, struct error *error)
 static int make_directory(const char *path, mode_t mode, struct error *error)
 {
     struct stat status;
-    if (mkdir(path, mode) != 0) {
+    if (mkdir(path, mode & S_IWOTH ? mode : private_mode(path, mode)) != 0) {
         int failed = errno;
         if (failed == EEXIST && stat(path, &status) == 0 && S_ISDIR(status.st_mode))
             return ONWARD_OK;
@@ -157,7 +159,7 @@ int file_temporary(const char *path, char *temporary, size_t temporary_bytes, in
             snprintf(temporary, temporary_bytes, "%s.tmp-%ld-%08x", path, (long)getpid(), bits);
         if (length < 0 || (size_t)length >= temporary_bytes)
             return error_set(error, ONWARD_ERR_ARGUMENT, "%.400s: the path is too long", path);
-        *fd = open(temporary, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+        *fd = open(temporary, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, private_mode(path, 0644));
         if (*fd >= 0)
             return ONWARD_OK;
         if (errno != EEXIST)

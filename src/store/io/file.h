@@ -2,6 +2,7 @@
  *
  * To write a file atomically, call file_temporary, write, and call file_finish.
  * Only their owner may write new files and directories, whatever the umask allows.
+ * base/private_mode.h says who may read them.
  * ENOSPC and EDQUOT give ONWARD_ERR_NO_SPACE. Other system errors give ONWARD_ERR_IO. */
 #ifndef STORE_FILE_H
 #define STORE_FILE_H

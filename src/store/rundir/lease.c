@@ -85,7 +85,7 @@ static bool write_term(const char *run, struct lease *lease, int flags)
 bool lease_take(const char *run, struct lease *lease)
 {
     char path[PATH_BYTES];
-    return (mkdir(locate(run, "", path), 0755) == 0 || errno == EEXIST) &&
+    return (mkdir(locate(run, "", path), 0700) == 0 || errno == EEXIST) &&
            (mkdir(locate(run, "orphans", path), 0755) == 0 || errno == EEXIST) &&
            write_term(run, lease, O_CREAT | O_EXCL);
 }

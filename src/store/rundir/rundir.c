@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/match.h"
+#include "base/private_mode.h"
 #include "store/io/file_system.h"
 #include "store/rundir/rundir_internal.h"
 
@@ -51,6 +53,41 @@ int rundir_base(const char *directory, char *path, size_t path_bytes, struct err
     for (; !strncmp(base, "../", 3) && base[3] && strrchr(here, '/') > here; base += 3)
         *strrchr(here, '/') = '\0';
     return file_join(path, path_bytes, here, base, error);
+}
+
+/* A folder that the user has named may hold files that belong into a repository. */
+static bool locate_gitignore(const char *base, char path[PATH_MAX])
+{
+    return ends_with(base, "/onward-runs") &&
+           file_join(path, PATH_MAX, base, ".gitignore", NULL) == ONWARD_OK;
+}
+
+/* A failure leaves git's view as it is without onward's help. */
+static void hide_from_git(const char *base)
+{
+    char path[PATH_MAX];
+    int fd = locate_gitignore(base, path)
+                 ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644)
+                 : -1;
+    if (fd >= 0 && (file_write_at(fd, "*\n", 2, 0, path, NULL) != ONWARD_OK) + (close(fd) != 0))
+        unlink(path);
+}
+
+int rundir_make_base(const char *base, struct error *error)
+{
+    int code = file_make_user_directories(base, error);
+    if (code == ONWARD_OK)
+        hide_from_git(base);
+    return code;
+}
+
+static void remove_base(const char *base)
+{
+    char path[PATH_MAX];
+    if (locate_gitignore(base, path))
+        unlink(path);
+    if (rmdir(base) != 0) /* Another task has come meanwhile. */
+        hide_from_git(base);
 }
 
 static int read_regular(int fd, const char *path, char **bytes, size_t *size, struct error *error)
@@ -198,6 +235,8 @@ static int check_there(const char *path, const char *task, const struct task_rec
     *there = code == ONWARD_OK;
     if (code == ONWARD_ERR_NOT_FOUND && record)
         return ONWARD_OK;
+    if (code == ONWARD_ERR_IO && !record && access(path, R_OK) != 0 && access(path, F_OK) == 0)
+        return ONWARD_OK; /* Another user may read the status. */
     if (code != ONWARD_OK)
         return code;
     if (strcmp(old.task, task) != 0)
@@ -227,6 +266,7 @@ static int make_missing(const char *path, const struct task_record *record, bool
                         struct error *error)
 {
     char name[PATH_MAX];
+    (void)mkdir(path, RUN_DIRECTORY_MODE); /* The next call reports a failure. */
     for (size_t i = 0; i < sizeof directories / sizeof *directories; i++) {
         int code = file_join(name, sizeof name, path, directories[i], error);
         if (code == ONWARD_OK)
@@ -250,10 +290,10 @@ static int own(struct rundir *rundir, const char *base, const struct task_record
     int code = file_join(rundir->path, sizeof rundir->path, base, rundir->task, error);
     if (code == ONWARD_OK && record) {
         rundir->made_base = access(base, F_OK) != 0;
-        code = rundir_judge_access(file_make_user_directories(base, error), error);
+        code = rundir_judge_access(rundir_make_base(base, error), error);
         if (code == ONWARD_OK && (code = file_system_check(base, error)) != ONWARD_OK &&
             rundir->made_base)
-            rmdir(base);
+            remove_base(base);
     } else if (code == ONWARD_OK) {
         code = rundir_read_task(rundir, &there, error);
         if (code == ONWARD_OK)
@@ -277,7 +317,7 @@ static int open_at(struct rundir *rundir, const char *base, const struct task_re
         rundir->made_base = rundir->made && access(base, F_OK) != 0;
     }
     if (code == ONWARD_OK && record)
-        code = rundir_judge_access(file_make_user_directories(base, error), error);
+        code = rundir_judge_access(rundir_make_base(base, error), error);
     if (code == ONWARD_OK && record)
         code = rundir_judge_access(make_missing(rundir->path, record, there, error), error);
     return code;
@@ -343,7 +383,7 @@ void rundir_discard(struct rundir *rundir)
     rmdir(rundir->path); /* NFS keeps a file that is open until it is closed */
     *strrchr(rundir->path, '/') = '\0';
     if (rundir->made_base)
-        rmdir(rundir->path);
+        remove_base(rundir->path);
 }
 
 void rundir_close(struct rundir *rundir)

@@ -96,6 +96,8 @@ int rundir_check_task(const char *task, struct error *error);
 /* Finds the absolute path of DIR: `directory` if not NULL or empty, else $ONWARD_DIR, else
  * ./onward-runs. */
 int rundir_base(const char *directory, char *path, size_t path_bytes, struct error *error);
+/* Makes that folder. One with the default name gets a .gitignore. */
+int rundir_make_base(const char *base, struct error *error);
 
 /* Opens DIR/TASK. With a record, missing directories and task.yaml are created; without one, a
  * missing task is ONWARD_ERR_NOT_FOUND. The task.yaml of another task is ONWARD_ERR_OTHER_TASK. A

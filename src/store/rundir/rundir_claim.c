@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/match.h"
+#include "base/private_mode.h"
 #include "store/rundir/lease.h"
 #include "store/rundir/rundir_internal.h"
 
@@ -172,7 +173,7 @@ int rundir_own(struct rundir *rundir, bool create, struct error *error)
     for (int i = 0; i < LOCK_LOOKS && code == ONWARD_ERR_IN_USE; i++) {
         if (i > 0)
             sleep_ns(LOOK_NS);
-        bool made = create && mkdir(rundir->path, 0755) == 0;
+        bool made = create && mkdir(rundir->path, RUN_DIRECTORY_MODE) == 0;
         rundir->made |= made;
         code = create && !made && errno != EEXIST
                    ? error_set_errno(error, ONWARD_ERR_IO, errno, "%s", rundir->path)

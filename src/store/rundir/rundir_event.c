@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/match.h"
+#include "base/private_mode.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_internal.h"
 
@@ -91,7 +92,7 @@ static int append_kept(struct rundir *rundir, struct error *error)
     int code = file_join(path, sizeof path, rundir->path, "events.jsonl", error);
     if (code != ONWARD_OK)
         return code;
-    int fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+    int fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, private_mode(path, 0644));
     if (fd < 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
     size_t skipped = last_line_is_whole(fd) ? 1 : 0;

@@ -103,15 +103,22 @@ int rundir_check_asker(const struct rundir *rundir, const char *path,
     return ONWARD_OK;
 }
 
-/* The sticky bit keeps the group from replacing each other's requests. On a failure the colleague's
- * own command reports the missing permission. */
+/* The sticky bit keeps the group from replacing each other's requests. Later entries follow the run
+ * directory (base/private_mode.h). On a failure the colleague's own command reports the missing
+ * permission. */
 void rundir_admit_colleagues(const struct rundir *rundir)
 {
+    static const char *const names[] = {
+        "requests", ".",    "task.yaml",   "options.yaml", "events.jsonl", "members.json",
+        "logs",     "ckpt", "inputs.json", "script.json",  "lease"};
     char path[PATH_MAX];
-    struct stat status;
+    struct stat run, status;
     const char *list = getenv(RUNDIR_TRUST_VARIABLE);
-    if (list && *list &&
-        file_join(path, sizeof path, rundir->path, "requests", NULL) == ONWARD_OK &&
-        stat(path, &status) == 0)
-        (void)chmod(path, (status.st_mode & 07777) | S_IRWXG | S_ISVTX);
+    if (!list || !*list || stat(rundir->path, &run) != 0 || !(run.st_mode & S_IXGRP))
+        return;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (file_join(path, sizeof path, rundir->path, names[i], NULL) == ONWARD_OK &&
+            stat(path, &status) == 0)
+            (void)chmod(path, (status.st_mode & 07777) | S_IRGRP | (i ? 0 : S_IWGRP | S_ISVTX) |
+                                  (S_ISDIR(status.st_mode) ? S_IXGRP : 0));
 }

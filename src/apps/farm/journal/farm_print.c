@@ -18,6 +18,7 @@
 #include "apps/farm/commands/farm_template.h"
 #include "apps/farm/journal/journal_tally.h"
 #include "base/grow.h"
+#include "base/private_mode.h"
 #include "base/write_all.h"
 #include "store/io/file.h"
 
@@ -90,7 +91,7 @@ static void open_position(struct farm_print *print)
     print->file = -1;
     if (file_join(path, sizeof path, print->run, "printed", NULL) != ONWARD_OK)
         return;
-    print->file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    print->file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, private_mode(path, 0644));
     struct position *last = &print->last;
     print->was_cut = print->file >= 0 &&
                      pread(print->file, last, sizeof *last, 0) == (ssize_t)sizeof *last &&

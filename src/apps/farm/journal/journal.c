@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/private_mode.h"
 #include "store/io/file.h"
 #include "store/io/hash.h"
 
@@ -155,7 +156,7 @@ int journal_open(const char *path, uint32_t subtask_count, struct journal **resu
     journal->waiting = 0;
     journal->unsynced = false;
     snprintf(journal->path, sizeof journal->path, "%s", path);
-    journal->fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+    journal->fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, private_mode(path, 0644));
     int code = journal->fd < 0 ? fail(journal, error) : fill_torn_end(journal, error);
     /* A torn head record holds no results, so the journal can start anew. */
     if (code == ONWARD_OK && journal->size <= sizeof head &&

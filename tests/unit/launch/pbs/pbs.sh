@@ -33,6 +33,8 @@ submitted -- farm --dry-run 'printf %s {}' ::: "$value"
 stand_in pbs_tmrsh <<END
 host=\$1
 shift
+[ "\$(stat -c %a "\$5")" = 600 ] || { echo "expected a private file, and no token: \$5" >&2; exit 1; }
+echo "\$5" >"$work/token_file"
 export CUDA_VISIBLE_DEVICES=GPU-\$host # as the cgroup hook does
 "$agent" -x "\$host" true >/dev/null 2>&1 || exit 255
 case \${6:-} in *onward-keeper*) # The fake agent ends the keeper when its host dies.
@@ -46,7 +48,7 @@ echo '    Resource_List.walltime = 01:00:00'
 END
 PATH=$work/bin:$PATH
 printf 'n0\nn1\n' >"$work/nodes"
-export PBS_JOBID=17.pbs01 PBS_NODEFILE="$work/nodes"
+export PBS_JOBID=17.pbs01 PBS_NODEFILE="$work/nodes" PBS_O_WORKDIR="$work"
 
 # The agent carries the three streams. The command answers each line before it gets the next.
 story=streams
@@ -66,6 +68,7 @@ wait $!; status=$?
 [ "$(CUDA_VISIBLE_DEVICES=GPU-n0 reach 'echo $CUDA_VISIBLE_DEVICES' </dev/null)" = GPU-n1 ] || fail "$story: n1 lost its GPUs"
 [ "$(seq 500000 | reach cat | cksum)" = "$(seq 500000 | cksum)" ] || fail "$story: a long input came back changed"
 [ "$(yes | reach seq 100000 | cksum)" = "$(seq 100000 | cksum)" ] || fail "$story: unread input cost output"
+[ ! -e "$(cat "$work/token_file")" ] || fail "$story: the token has stayed"
 
 run host-dies 0; relaunches 1; used 1 n0:1,n1:1; used 2 n0:1
 called 'pbs_tmrsh n1 .*/onward-host answer'

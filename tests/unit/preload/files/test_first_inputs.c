@@ -50,6 +50,42 @@ START_TEST(an_edited_or_removed_input_is_read_as_it_was)
 }
 END_TEST
 
+START_TEST(credentials_are_never_copied)
+{
+    static const char *const names[] = {".netrc", ".hub/token", "project/.env", "key"};
+    umask(022);
+    DO(mkdir(".hub", 0777) | mkdir("project", 0777) | symlink(".", "link"));
+    char link[PATH_MAX];
+    ck_assert(path_join(link, home, "/link") && setenv("HOME", link, 1) == 0);
+    for (int i = 0; i < 4; i++)
+        put(names[i], "w", "old");
+    put("strict", "w", "old");
+    DO(chmod("key", 0600) | chmod("strict", 0600));
+    begin_task();
+    START (1, FRESH) {
+        for (int i = 0; i < 4; i++)
+            HOLDS(names[i], "old");
+        umask(077);
+        HOLDS("strict", "old");
+        DO(onward_files_end_setup());
+        note(1);
+    }
+    first_versions_mark(run, FIRST_VERSIONS_RESTARTED);
+    for (int i = 0; i < 4; i++)
+        put(names[i], "w", "renewed");
+    put("strict", "w", "renewed");
+    START (2, 1) {
+        for (int i = 0; i < 4; i++)
+            HOLDS(names[i], "renewed");
+        DO(onward_files_end_setup());
+    }
+    START (3, 1) { /* Under that umask the file may be a setting, so its change is refused. */
+        HOLDS("strict", "renewed");
+        ck_assert_int_eq(onward_files_end_setup(), ONWARD_ERR_INPUT);
+    }
+}
+END_TEST
+
 START_TEST(outputs_and_touched_files_are_not_named)
 {
     start_first();
@@ -166,6 +202,7 @@ int main(void)
     TCase *tcase = tcase_create("first_inputs");
     tcase_add_checked_fixture(tcase, make_home, remove_home);
     tcase_add_loop_test(tcase, an_edited_or_removed_input_is_read_as_it_was, 0, 2);
+    tcase_add_test(tcase, credentials_are_never_copied);
     tcase_add_test(tcase, outputs_and_touched_files_are_not_named);
     tcase_add_test(tcase, a_removal_that_fails_keeps_its_reason);
     tcase_add_loop_test(tcase, a_large_input_that_has_changed_ends_the_task, 0, 2);
