@@ -40,8 +40,21 @@ class _Ranks:
             )
             start += size
         self._stored = {digest: offset for table in self._tables for digest, offset, _ in table if offset}
-        self.models = [json.loads(bytes(memory.as_buffer(self._blob(rank, snapshot.MANIFEST))))["model"]
-                       for rank in range(len(self._tables))]
+        self._manifests = [json.loads(bytes(memory.as_buffer(self._blob(rank, snapshot.MANIFEST))))
+                           for rank in range(len(self._tables))]
+        self.models = [each["model"] for each in self._manifests]
+
+    def names(self, kind: str) -> List[str]:
+        """Returns the variables of the "trained" or the "untrained" models."""
+        return sorted({name for each in self._manifests for name in each.get(kind, ())})
+
+    def choose(self, variable: Optional[str]) -> str:
+        """Returns the prefix of that model's weights. The only trained model has none."""
+        if variable in self.names("untrained"):
+            self.models = [each["other_model"] for each in self._manifests]
+        elif not variable or [variable] == self.names("trained"):
+            return ""
+        return f"{variable}."
 
     def _blob(self, rank: int, index: int) -> Any:
         digest, offset, size = self._tables[rank][index]
@@ -101,12 +114,14 @@ def _has_same_bits(one: Any, other: Any) -> bool:
 
 
 def _write(ranks: _Ranks, variable: Optional[str], path: str) -> None:
+    prefix = ranks.choose(variable)
     found = {name: each for tensors in ranks.models for name, each in tensors.items()}
-    prefix = f"{variable}." if variable else ""
     names = [name for name in found if name.startswith(prefix)]
     if not names:
-        raise ValueError(f"the checkpoint has no model {variable or ''}; its weights begin with "
-                         f"{sorted({name.partition('.')[0] for name in found})}")
+        known = ranks.names("trained") + ranks.names("untrained") \
+            or sorted({name.partition(".")[0] for name in found})
+        raise ValueError(f"the checkpoint has no {f'model {variable}' if variable else 'trained model'}"
+                         + (f": expected --model with one of: {', '.join(known)}" if known else ""))
     header: Dict[str, Any] = {"__metadata__": {"format": "pt"}}
     end = 0
     for name in sorted(names, key=lambda each: -_dtype(found[each][1]).itemsize if found[each] else 0):
@@ -135,9 +150,13 @@ def main(words: List[str]) -> None:
     run, source, path, *variable = words
     unfinished = f"{source}.safetensors"
     try:
-        _write(_Ranks(source, run), variable[0] if variable else None, unfinished)
+        ranks = _Ranks(source, run)
+        _write(ranks, variable[0] if variable else None, unfinished)
         os.replace(unfinished, path)
+        if not variable and ranks.names("untrained"):
+            print(f"note: the export leaves out {', '.join(ranks.names('untrained'))}, "
+                  "which no optimizer trains: --model NAME exports such a model")
     except (OSError, ValueError, KeyError) as error:
         if os.path.exists(unfinished):
             os.remove(unfinished)
-        sys.exit(str(error))
+        sys.exit(f"export: {error}")

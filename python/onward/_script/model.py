@@ -26,11 +26,14 @@ def _unwrap(module: Any) -> Any:
     return module if inner is None else _unwrap(inner)
 
 
-def _find_trained(capture: Capture, updated: Set[int]) -> List[Tuple[str, Any]]:
+def _find_outer(capture: Capture) -> List[Tuple[Any, Any]]:
     modules = [(entry, value) for value, entry in capture.objects()
                if issubclass(type(value), torch.nn.Module) and "_modules" in vars(value)]
     inner = {id(child) for _, module in modules for child in module._modules.values()}
-    outer = [(entry, module) for entry, module in modules if id(module) not in inner]
+    return [(entry, module) for entry, module in modules if id(module) not in inner]
+
+
+def _find_trained(outer: List[Tuple[Any, Any]], updated: Set[int]) -> List[Tuple[str, Any]]:
     roots = [(entry, module, set(itertools.islice(  # The only model is compared with no other.
         (id(each) for each in module.parameters() if each.requires_grad), 1 if len(outer) == 1 else None)))
         for entry, module in outer]
@@ -41,6 +44,20 @@ def _find_trained(capture: Capture, updated: Set[int]) -> List[Tuple[str, Any]]:
         if not weights <= covered:
             covered |= weights
             found.append((entry.name() if entry else f"model{len(found)}", _unwrap(module)))
+    return found
+
+
+def _find_others(outer: List[Tuple[Any, Any]], trained: List[Tuple[str, Any]]) -> List[Tuple[str, Any]]:
+    """Returns the models with weights that no trained one has, such as a teacher or a moving average."""
+    if len(outer) == len(trained):
+        return []
+    covered = {id(each) for _, module in trained for each in module.parameters()}
+    found: List[Tuple[str, Any]] = []
+    for entry, module in outer:
+        weights = set(map(id, module.parameters()))
+        if not weights <= covered:
+            covered |= weights
+            found.append((entry.name() if entry else f"model{len(trained) + len(found)}", _unwrap(module)))
     return found
 
 
@@ -61,8 +78,16 @@ def _locate(tensor: Any) -> Tuple[Any, List[int], Any]:
 
 
 def index(capture: Capture, updated: Set[int]) -> Dict[str, Any]:
-    """`updated` has the ids of the optimizers' weights. export.py reads the result."""
-    models, found = _find_trained(capture, updated), {}
+    """`updated` has the ids of the optimizers' weights. export.py finds the result in the manifest."""
+    outer = _find_outer(capture)
+    trained = _find_trained(outer, updated)
+    others = _find_others(outer, trained)
+    return {"model": _index(capture, trained, len(trained) > 1), "trained": [name for name, _ in trained],
+            "other_model": _index(capture, others, True), "untrained": [name for name, _ in others]}
+
+
+def _index(capture: Capture, models: List[Tuple[str, Any]], has_prefixes: bool) -> Dict[str, Any]:
+    found = {}
     for variable, model in models:
         for name, tensor, is_buffer in _tensors(model):
             piece, shape, place = _locate(tensor)
@@ -75,7 +100,7 @@ def index(capture: Capture, updated: Set[int]) -> Dict[str, Any]:
                 if key in capture.constants
                 else None
             )
-            found[f"{variable}.{name}" if len(models) > 1 else name] = (
+            found[f"{variable}.{name}" if has_prefixes else name] = (
                 [
                     source,
                     str(piece.dtype),
@@ -96,7 +121,7 @@ def mark_weights(capture: Capture, weights: List[Any]) -> bytes:
     """Returns the bytes of SCRIPT_WEIGHTS. Gradients are left out: mixed precision lets them overflow."""
     formats = {}
     if not weights:  # The script updates them without an optimizer.
-        weights = [each for _, model in _find_trained(capture, set())
+        weights = [each for _, model in _find_trained(_find_outer(capture), set())
                    for _, each, is_buffer in _tensors(model) if not is_buffer]
     for piece, _, _ in map(_locate, weights):
         key = piece.untyped_storage()._cdata if memory.has_storage(piece) else 0
@@ -106,9 +131,9 @@ def mark_weights(capture: Capture, weights: List[Any]) -> bytes:
     return bytes(formats.get(each, 0) for each in range(min(max(formats, default=-1) + 1, MOST_BYTES)))
 
 
-def write_frozen(capture: Capture, tensors: Dict[str, Any], run: str, rank: int, ranks: int) -> None:
+def write_frozen(capture: Capture, models: Dict[str, Any], run: str, rank: int, ranks: int) -> None:
     """Each rank begins at another file, so that ranks with equal weights share the writing."""
-    names = {each[0] for each in tensors.values() if each}
+    names = {each[0] for key in ("model", "other_model") for each in models[key].values() if each}
     wanted = sorted({checksum: data for entry, data, checksum in capture.constants.values()
                      if checksum in names or isinstance(entry.get(), torch.nn.Parameter)}.items())
     folder, first = frozen_file.folder_of(run), len(wanted) * rank // ranks

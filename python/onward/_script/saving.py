@@ -168,17 +168,17 @@ class Saver:
             if capture.is_untimely:
                 return member.SAVED_NOTHING
             weights = list(self._updates.weights())
-            tensors = model.index(capture, set(map(id, weights)))
+            models = model.index(capture, set(map(id, weights)))
             self._start.member.send(member.WEIGHTS, data=model.mark_weights(capture, weights))
             if not self._has_frozen:
                 begin_ns -= time.monotonic_ns()
-                model.write_frozen(capture, tensors, self._start.run, self._start.rank, self._start.ranks)
+                model.write_frozen(capture, models, self._start.run, self._start.rank, self._start.ranks)
                 begin_ns, self._has_frozen = begin_ns + time.monotonic_ns(), True
             self._start.chance.note_trainers(list(capture.frames.values()))
             blobs = list(copy.blobs)
             manifest = {"format": FORMAT, "state": copy.tree, "place": _pack(self._place.describe(), blobs),
                         "chance": self._start.chance.record, "learned": sorted(rewriting.learned),
-                        "model": tensors, **checks,
+                        **models, **checks,
                         "given_up": [name for name, each in guard.parts.items() if each.has_failed]}
             head = json.dumps(manifest, separators=(",", ":"), check_circular=False).encode()
             texts = head, files.note(step, self._list_waypoints())

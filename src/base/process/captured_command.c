@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "base/match.h"
 #include "base/process/child.h"
 #include "base/process/descendants.h"
 #include "base/say.h"
@@ -100,6 +101,10 @@ int captured_run_own(char *const *command, double limit_s, const char *fallback,
 {
     static struct captured_result result;
     int code = captured_run(command, limit_s, &result, error);
+    for (char *rest = result.output, *line;
+         code == ONWARD_OK && result.exit_status == 0 && (line = strsep(&rest, "\n"));)
+        if (begins_with(line, CAPTURED_NOTE))
+            say("%s", line + strlen(CAPTURED_NOTE));
     if (code != ONWARD_OK || result.exit_status == 0)
         return code;
     const char *colon = strstr(result.error_line, ": ");

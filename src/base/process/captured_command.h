@@ -19,8 +19,11 @@ struct captured_result {
 int captured_run(char *const *command, double limit_s, struct captured_result *result,
                  struct error *error);
 
+#define CAPTURED_NOTE "note: "
+
 /* Runs one of onward's own programs, and turns its failure into an error. The error's text is the
- * program's last message, or `fallback` if there is none. */
+ * program's last message, or `fallback` if there is none. After a success the user hears each line
+ * of the output that begins with CAPTURED_NOTE. */
 int captured_run_own(char *const *command, double limit_s, const char *fallback,
                      struct error *error);
 

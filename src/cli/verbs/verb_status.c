@@ -9,6 +9,7 @@
 #include "base/say.h"
 #include "cli/base/json_output.h"
 #include "cli/base/options.h"
+#include "cli/verbs/protection.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
@@ -119,14 +120,14 @@ static void print_workers(const struct run_status *status)
         row("slow", text);
 }
 
-static void print_running(const struct run_status *status, bool has_fixed_ranks)
+static void print_running(const struct run_status *status, bool has_fixed_ranks, bool knows_risk)
 {
     char text[PROGRESS_LINE_BYTES];
     if (has_fixed_ranks)
         number_row("ranks", status->workers);
     else
         print_workers(status);
-    if (status->at_risk.is_known) {
+    if (knows_risk) {
         printf("%-12s ", "at risk");
         print_loss("a failed process now loses", status->at_risk.process_steps,
                    status->pace.steps_per_s);
@@ -167,6 +168,9 @@ static int print_table(const struct rundir *rundir, const char *task,
     const struct run_status *status = &standing->status;
     char disk[PROGRESS_SIZE_BYTES], memory[PROGRESS_SIZE_BYTES];
     bool has_fixed_ranks = rundir_has_fixed_ranks(rundir);
+    struct protection protection = protection_judge(rundir, standing);
+    if (protection.is_known)
+        printf("%-12s %s: %s\n", "protected", protection.holds ? "yes" : "no", protection.reason);
     row("task", task);
     row("state", standing->state);
     if (*standing->left_by)
@@ -192,7 +196,7 @@ static int print_table(const struct rundir *rundir, const char *task,
         print_checkpoints(status, standing->owned);
         print_metrics(status);
         if (standing->owned)
-            print_running(status, has_fixed_ranks);
+            print_running(status, has_fixed_ranks, protection.knows_risk);
         print_suspects(rundir);
         print_unsaved(rundir);
         row("updated", status->time);
@@ -225,6 +229,12 @@ static json_t *standing_json(const struct rundir *rundir, const char *task,
                   "memory_bytes", (json_int_t)standing->memory_bytes);
     if (root && standing->has_status)
         add_status(root, &standing->status);
+    struct protection protection = protection_judge(rundir, standing);
+    if (protection.is_known)
+        json_object_update_new(root, json_pack("{s:b, s:s}", "protected", protection.holds,
+                                               "protected_reason", protection.reason));
+    if (standing->has_status && !protection.knows_risk)
+        json_object_set_new(root, "steps_at_risk", json_null());
     if (*standing->left_by)
         json_object_set_new(root, "left_by_job", json_string(standing->left_by));
     json_object_set_new(root, "suspects", health_record_load(rundir_path(rundir)));

@@ -447,7 +447,7 @@ static void compare_places(struct member *member, const int64_t values[MEET_COUN
              "inputs: no later step is saved",
              (long long)member->ow->complete_step);
     if (member->ow->role.rank == 0)
-        onward_warn(member->ow, text);
+        news_tell_once(member->ow, "unsaved", text);
 }
 
 /* Waits a little for witness steps that are under way, unless not even one can end in that time. */

@@ -428,6 +428,23 @@ void job_outputs_close(bool has_moved)
         call_for_complete_tasks(LINE_LINK);
 }
 
+static void note_written(void *has_written, const char *path)
+{
+    (void)path;
+    *(bool *)has_written = true;
+}
+
+bool job_outputs_see_writes(bool *has_written)
+{
+    *has_written = false;
+    return *outputs.run && !outputs.has_restart_files &&
+           line_files_call((struct line_call){.action = LINE_LIST_NEW,
+                                              .run_directory = outputs.run,
+                                              .tell = note_written,
+                                              .context = has_written},
+                           &(struct error){0}) == ONWARD_OK;
+}
+
 bool job_outputs_are_refused(void)
 {
     char path[PATH_MAX];

@@ -25,6 +25,9 @@ void job_outputs_run(void);
 /* Call this before the job may end. Unless another launcher has taken the task over, it keeps the
  * outputs as they now are. Later calls do nothing. */
 void job_outputs_close(bool has_moved);
+/* Call this after that. Returns whether onward sees which files the line's own processes write.
+ * `has_written` then says whether they have written one that a later start may go on from. */
+bool job_outputs_see_writes(bool *has_written);
 /* Returns whether the task has ended for a changed input. */
 bool job_outputs_are_refused(void);
 /* The script goes on. The kept outputs are discarded once it has ended. */

@@ -17,6 +17,7 @@
 #include "launch/batch/job_script.h"
 #include "launch/follow/event.h"
 #include "launch/hosts/hosts.h"
+#include "launch/job/job_outputs.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_request.h"
 
@@ -134,10 +135,14 @@ static bool has_new_file(int fd, const struct stat *runs, int depth, int *left)
     return is_found;
 }
 
+/* If no library of onward is in the program, any new file may be the program's. */
 static bool has_written(const struct rundir *rundir)
 {
     char base[PATH_MAX];
     struct stat runs = {.st_ino = 0}, here = runs;
+    bool has_own;
+    if (job_outputs_see_writes(&has_own))
+        return has_own;
     if (file_parent(base, sizeof base, rundir_path(rundir), NULL) == ONWARD_OK &&
         stat(base, &runs) == 0 && stat(".", &here) == 0 && here.st_ino == runs.st_ino)
         stat(rundir_path(rundir), &runs);

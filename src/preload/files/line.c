@@ -264,6 +264,22 @@ static int list_outputs(struct line *line)
     return code;
 }
 
+/* No start can go on from an empty file or a log. */
+static int list_new(struct line *line)
+{
+    struct stat status;
+    int code = load(line, is_here);
+    for (const struct row *row = NULL; (row = table_next(&line->index.outputs, row));) {
+        const struct output *output = row->value;
+        if (S_ISREG(output->mode) &&
+            !(output->flags & (OUTPUT_APPENDED | OUTPUT_LOG | OUTPUT_UNSURE)) &&
+            stat(row->path, &status) == 0 && status.st_size > 0 &&
+            job_time_ns(status.st_mtim, output->host) >= files.job.line_ns)
+            line->call->tell(line->call->context, row->path);
+    }
+    return code;
+}
+
 static int list_nodes(struct line *line)
 {
     char path[PATH_MAX], index[PATH_MAX];
@@ -298,6 +314,7 @@ int onward_files_line(const struct line_call *call, struct error *error)
                                                     [LINE_END] = keep,
                                                     [LINE_LINK] = keep,
                                                     [LINE_LIST] = list_outputs,
+                                                    [LINE_LIST_NEW] = list_new,
                                                     [LINE_LIST_NODES] = list_nodes,
                                                     [LINE_LIST_MADE] = list_outputs,
                                                     [LINE_DISCARD] = discard};

@@ -17,6 +17,7 @@ enum line_action {
     LINE_LINK,      /* The allocation ends, so links no longer disturb a complete line's outputs. */
     LINE_LIST,      /* Tells the path of each output. */
     LINE_LIST_MADE, /* The same, and also those that the ranks have made since their last note. */
+    LINE_LIST_NEW,  /* Tells those that the line has written in this allocation, apart from logs. */
     LINE_LIST_NODES, /* Tells the index of each node that needs LINE_ON_NODE. */
     LINE_DISCARD,    /* Frees all room. A lost output can still be named. */
     LINE_FAILED      /* Undoes the rollbacks of failed restores. Also outside of a job. */
