@@ -10,7 +10,7 @@
  * python/onward/_script/member.py passes on each errno, and has no list of its own. */
 static const int outage_errors[] = {ESTALE,       EIO,       ENOSPC,      EDQUOT,    EROFS,
                                     ENOTCONN,     ETIMEDOUT, ESHUTDOWN,   EHOSTDOWN, EHOSTUNREACH,
-                                    ECONNREFUSED, ENETDOWN,  ENETUNREACH, EREMOTEIO};
+                                    ECONNREFUSED, ENETDOWN,  ENETUNREACH, EREMOTEIO, ECOMM};
 
 static inline bool outage_is_fault(int error)
 {

@@ -17,7 +17,7 @@ from typing import Any, Callable, Dict, Iterator, NoReturn, Optional, Type
 _PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _SIGNS_OF_WORKER = ("DataLoader worker (pid", "out of memory", "can't allocate memory", "RESOURCE_EXHAUSTED")
 # CUDA's texts for faults of the hardware or its driver. An illegal address or an assertion is the program's.
-_SIGNS_OF_GPU = re.compile(r"(CUDA|HIP) error: .*(uncorrectable|unspecified launch failure|unknown error|"
+SIGNS_OF_GPU = re.compile(r"(CUDA|HIP) error: .*(uncorrectable|unspecified launch failure|unknown error|"
                            r"busy or unavailable|launch timed out|hardware error|system not yet initialized)")
 
 
@@ -151,11 +151,11 @@ def is_of_gpu(error: BaseException) -> bool:
     """Whether the GPU has failed. Such a fault stays, so CUDA can be asked after a vague error of cuBLAS."""
     torch = sys.modules.get("torch")
     try:
-        if torch and torch.cuda.is_initialized() and not _SIGNS_OF_GPU.search(str(error)):
+        if torch and torch.cuda.is_initialized() and not SIGNS_OF_GPU.search(str(error)):
             torch.cuda.current_stream().query()
     except RuntimeError as lasting:
         error = lasting
-    return bool(_SIGNS_OF_GPU.search(str(error)))
+    return bool(SIGNS_OF_GPU.search(str(error)))
 
 
 def is_of_worker(error: BaseException) -> bool:

@@ -15,7 +15,8 @@ from .._variables import ownership
 from .files import libfiles
 
 _OF_DEVICE = -1  # SCRIPT_OF_DEVICE in src/fixed_ranks/member/protocol.h
-_SIGNS_OF_DEVICE = re.compile(r"CUDA|HIP error|NCCL|cuDNN|CUBLAS|CUDNN")
+_SIGNS_OF_COLLECTIVE = re.compile(r"(?<![\w/-])NCCL(?![\w/-])")  # of a sick peer, and no path
+_SIGNS_OF_FULL_GPU = re.compile(r"(CUDA|HIP|XPU|MPS backend)( error:)? out of memory")
 _MOST_CAUSES = 16
 
 
@@ -46,13 +47,22 @@ def _errno_of(error: BaseException) -> int:
     return int(found[1]) if found else 0
 
 
+def _may_be_of_host(error: BaseException) -> bool:
+    """A full GPU and a kernel's assertion repeat on any host that gets the same batch."""
+    text = str(error)
+    if type(error).__name__ == "OutOfMemoryError" or _SIGNS_OF_FULL_GPU.search(text):
+        return False
+    return failure.is_of_worker(error) or bool(failure.SIGNS_OF_GPU.search(text)
+                                               or _SIGNS_OF_COLLECTIVE.search(text))
+
+
 def cause(error: Optional[BaseException]) -> int:
     """Returns the errno behind the exception, _OF_DEVICE, or 0.
 
     torch.save reports a full disk without its errno, which only the followed calls have seen.
     """
     with contextlib.suppress(Exception):  # The script's exception may have any __str__.
-        if error and (failure.is_of_worker(error) or _SIGNS_OF_DEVICE.search(str(error))):
+        if error and _may_be_of_host(error):
             return _OF_DEVICE
         for each in _chain(error):
             if number := _errno_of(each):

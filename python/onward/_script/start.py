@@ -1,6 +1,7 @@
 """One start of one rank, from before the script's first line to its end. Nothing here imports PyTorch."""
 import builtins
 import contextlib
+import errno
 import json
 import os
 import sys
@@ -89,6 +90,13 @@ class Start:
                         or bool(self._hides_prepared))
         except files.libfiles.ChangedInput as error:
             self._refuse(str(error), "a file has changed")
+        except OSError as error:
+            if error.errno != errno.ENOSPC or not self.manifest:
+                raise
+            # The launcher waits for room, as after the script's own write to a full disk.
+            self.member.say(member.FAILS, str(error.strerror), member.IN_REPEATED_SETUP, 1, errno.ENOSPC)
+            self.member.end(1)
+            os._exit(1)
         if self.manifest:
             self.signals.begin()
             self.output.mute()

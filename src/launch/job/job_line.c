@@ -204,6 +204,25 @@ static void note_unfinished(struct search *search, const json_t *entry, const ch
              event_text(entry, "task"), difference);
 }
 
+/* A sweep that passes its settings in variables may be a chain too. Its next job must not take the
+ * weights of the one that has failed. */
+static bool is_other_experiment(struct search *search, const json_t *entry,
+                                const struct rundir *rundir)
+{
+    char text[TEXT_BYTES / 4];
+    struct words names = words_start(text, sizeof text);
+    struct run_status status;
+    if (!strcmp(event_text(entry, "job"), event_text(search->own, "job")) ||
+        search->options->inputs.if_changed ||
+        line_entry_count_variables(entry, search->own, &names) == 0 ||
+        rundir_read_status(rundir, &status, NULL) != ONWARD_OK ||
+        strcmp(status.state, "failed") != 0)
+        return false;
+    snprintf(search->reason, sizeof search->reason, "the failed task %s had other values of %s",
+             event_text(entry, "task"), text);
+    return true;
+}
+
 /* Within one allocation only a stopped task is free, and only the very same line takes it. */
 static bool weigh(struct search *search, json_t *entry, struct candidate *candidate)
 {
@@ -228,7 +247,8 @@ static bool weigh(struct search *search, json_t *entry, struct candidate *candid
         note_unfinished(search, entry, text);
     if (candidate->words && is_earlier)
         put_input_back(search, entry, rundir);
-    candidate->has_other_inputs = candidate->words && has_other_inputs(search, candidate, rundir);
+    candidate->has_other_inputs = candidate->words && (is_other_experiment(search, entry, rundir) ||
+                                                       has_other_inputs(search, candidate, rundir));
     rundir_close(rundir);
     candidate->distance = line_entry_count_variables(entry, search->own, NULL) +
                           (candidate->has_other_inputs ? MOST_TASKS : 0) +

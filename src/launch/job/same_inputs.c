@@ -245,6 +245,23 @@ static bool lacks_result(const struct rundir *rundir, const struct task_record *
            access(path, F_OK) != 0;
 }
 
+/* No option can make a script's state fit other ranks, so the record must not take their number. */
+static int check_ranks(const struct rundir *rundir, const struct task_record *there,
+                       const struct task_record *record, struct error *error)
+{
+    struct run_status status;
+    if (!task_kind_of(there)->saves_ranks || task_record_has_job_step(there) ||
+        task_record_has_job_step(record) || record->workers == there->workers ||
+        rundir_read_status(rundir, &status, NULL) != ONWARD_OK || status.checkpoint_step <= 0 ||
+        record->workers == status.workers || !strcmp(status.state, "complete"))
+        return ONWARD_OK;
+    return error_set(
+        error, ONWARD_ERR_INPUT,
+        "task %s was saved with other ranks, %u where this command has %u: expected the "
+        "same number, another --task, or --if-changed afresh",
+        there->task, there->workers, record->workers);
+}
+
 int same_inputs_admit(struct same_inputs *same, const struct rundir *rundir,
                       struct task_record *record, bool again, struct error *error)
 {
@@ -257,7 +274,10 @@ int same_inputs_admit(struct same_inputs *same, const struct rundir *rundir,
         return code;
     if (record->step_count < 0)
         record->step_count = there.step_count;
+    code = check_ranks(rundir, &there, record, error);
     task_record_clear(&there);
+    if (code != ONWARD_OK)
+        return code;
     rundir_read_completion(rundir, &completion, &is_complete, NULL);
     is_complete = is_complete && completion.step >= record->step_count;
     code = inputs_admit(same->inputs, rundir, same->rule, is_complete && !same->is_passed_over,

@@ -1,13 +1,14 @@
 """The calls of libonward-files (src/preload/files/files.h), and the warnings about files."""
 import contextlib
 import ctypes
+import errno
 import os
 import re
 from typing import Any, Iterator, List
 
 library: Any = ctypes.CDLL(None)  # The member has preloaded it.
 _SCRATCH = re.compile(r".*/files/\d+/(scratch(/\.waypoint-\d+)?|witness)(?=/)")
-_INPUT_ERROR = -7  # ONWARD_ERR_INPUT
+_INPUT_ERROR, _NO_SPACE = -7, -9  # ONWARD_ERR_INPUT and ONWARD_ERR_NO_SPACE
 _warned: List[str] = []
 
 
@@ -18,7 +19,10 @@ class ChangedInput(OSError):
 def check(code: int) -> None:
     if code != 0:
         library.onward_files_text.restype = ctypes.c_char_p
-        raise (ChangedInput if code == _INPUT_ERROR else OSError)(os.fsdecode(library.onward_files_text()))
+        text = os.fsdecode(library.onward_files_text())
+        if code == _NO_SPACE:
+            raise OSError(errno.ENOSPC, text)
+        raise (ChangedInput if code == _INPUT_ERROR else OSError)(text)
 
 
 def fetch(function: Any, *arguments: Any) -> bytes:

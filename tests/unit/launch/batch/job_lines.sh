@@ -131,6 +131,16 @@ allocate 7 0 SLURM_JOB_DEPENDENCY=singleton || [ $? = 75 ] || fail "expected the
 allocate 8 0 SLURM_JOB_DEPENDENCY=singleton; says 'task work-7 goes on'
 allocate 9 0 SLURM_JOB_DEPENDENCY=singleton; says 'job 9 begins anew'; ran a; requeued 0
 
+# A sweep in a chain passes its settings in a variable.
+story swept <<END
+exec onward mpirun -n 1 diverge
+END
+stand_in diverge <<'END'
+[ "$RATE" = low ]
+END
+allocate 7 0 SLURM_JOB_DEPENDENCY=singleton RATE=high && fail "expected a failure"
+allocate 8 0 SLURM_JOB_DEPENDENCY=singleton RATE=low; says 'the failed task diverge-7 had other values of RATE'
+
 story forbidden <<END
 $line a
 $line b
