@@ -18,7 +18,7 @@ _PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _SIGNS_OF_WORKER = ("DataLoader worker (pid", "out of memory", "can't allocate memory", "RESOURCE_EXHAUSTED")
 # CUDA's texts for faults of the hardware or its driver. An illegal address or an assertion is the program's.
 SIGNS_OF_GPU = re.compile(r"(CUDA|HIP) error: .*(uncorrectable|unspecified launch failure|unknown error|"
-                           r"busy or unavailable|launch timed out|hardware error|system not yet initialized)")
+                          r"busy or unavailable|launch timed out|hardware error|system not yet initialized)")
 
 
 def summary(kind: Type[BaseException], error: BaseException, trace: Optional[types.TracebackType]) -> str:
