@@ -9,10 +9,10 @@ libcli_la_SOURCES += \
 	src/cli/verbs/mpich_line.h \
 	src/cli/verbs/new_task.c \
 	src/cli/verbs/new_task.h \
-	src/cli/verbs/srun_line.c \
-	src/cli/verbs/srun_line.h \
 	src/cli/verbs/protection.c \
 	src/cli/verbs/protection.h \
+	src/cli/verbs/srun_line.c \
+	src/cli/verbs/srun_line.h \
 	src/cli/verbs/standing.c \
 	src/cli/verbs/standing.h \
 	src/cli/verbs/task_options.c \
