@@ -192,7 +192,8 @@ def main() -> int:
         parser.error("cannot resume: these sources have no run of --all. Start without --resume")
     if scope != "all":
         os.environ["ONWARD_TEST_SAMPLE"] = sample
-        say(f"tests/sample chooses the tests that take turns. ONWARD_TEST_SAMPLE={sample} repeats this choice, also for a single test")
+        say(f"tests/sample chooses the tests that take turns. "
+            f"ONWARD_TEST_SAMPLE={sample} repeats this choice, also for a single test")
     counts: Counter[str] = collections.Counter()
     for company in AT_ONCE:
         if left := [test for test in wanted if test.company == company and not read_result(test)]:

@@ -292,7 +292,7 @@ class Start:
             )
         self.output.unmute()
         if was_on_the_way:
-            files.library.onward_files_fail_restore()
+            files.fail_restore()
             with contextlib.suppress(OSError):
                 open(self.own_file("failed"), "w").close()
             self.output.write(

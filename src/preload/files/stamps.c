@@ -118,7 +118,8 @@ bool stamps_hold(const char *path, bool builds_on_it, bool is_created)
     if (!hold || hold->holder == files.pid)
         return false;
     hold->holder = files.pid;
-    hold->has_read = take_look(opened, path) | (take_look(asked_for, path) && is_created);
+    bool has_opened = take_look(opened, path), has_asked = take_look(asked_for, path);
+    hold->has_read = has_opened || (has_asked && is_created);
     hold->builds_on_it = builds_on_it || hold->has_read;
     int64_t begun_ns = journal_next_time_ns();
     if (!is_created)

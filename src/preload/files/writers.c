@@ -153,7 +153,7 @@ bool writers_find(struct writers *writers,
     size_t first = 0;
     bool has_memory = true;
     for (size_t i = 0; has_memory && i < history->count; i++) {
-        if (history->at[i].head.kind == ENTRY_BASE && i < writers->note_index)
+        if (i < writers->note_index && history->at[i].head.kind == ENTRY_BASE)
             first = i;
         has_memory = add_version(&writers->versions, &history->at[i]);
     }

@@ -13,6 +13,7 @@
 #include "base/shield.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/marks.h"
+#include "runtime/member/mpirun_status.h"
 #include "runtime/member/watchdog.h"
 #include "runtime/state/state.h"
 #include "runtime/worker/leave.h"
@@ -113,6 +114,7 @@ int leave_task(struct onward *ow, const char *call)
     /* These MPI calls have no timeout. The work is done, so the watchdog may end the process. */
     watchdog_arm(ow->marks.watchdog, leave_limit_s(), onward_exit_code(end_code(ow)));
     if (ow->end.is_known) {
+        mpirun_status_allow(); /* The first member that exits with a failure ends mpirun. */
         if (ow->role.epoch > 0)
             transport_leave_together(ow->transport);
         member = 0; /* an exit is no loss any more */

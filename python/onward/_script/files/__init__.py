@@ -215,6 +215,10 @@ def note(step: int, waypoints: Sequence[Dict[str, Any]] = ()) -> bytes:
     return fetch(library.onward_files_note, ctypes.c_int64(step)) + _OWN_PART + json.dumps(own).encode()
 
 
+def fail_restore() -> None:
+    library.onward_files_fail_restore()
+
+
 def end() -> None:
     with contextlib.suppress(OSError):  # A full disk is the script's to find.
         flush()
