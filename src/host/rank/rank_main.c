@@ -212,9 +212,10 @@ static void tell_spawner(void)
 static void hold_output_open(const struct program *program, pid_t daemon, int daemon_fd)
 {
     char key[48];
+    struct child holder;
     const char *incarnation = getenv("ONWARD_INCARNATION");
     if (!program->is_elastic || is_relay(program) || !incarnation || !keeper_call_is_possible() ||
-        !process_is_called(daemon, "prted") || fork() != 0)
+        !process_is_called(daemon, "prted") || child_fork(&holder) != 0)
         return;
     snprintf(key, sizeof key, SPAWNS_OVER_KEY, strtoll(incarnation, NULL, 10));
     struct pollfd fds[] = {{keeper_call_expect(NULL, key), POLLIN, 0}, {daemon_fd, POLLIN, 0}};

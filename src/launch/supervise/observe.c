@@ -407,7 +407,7 @@ static void tell_progress(struct supervision *s)
         .keeps_shards = status->keeps_shards,
         .least_workers = s->job_step.settings ? 0 : status->least_workers, /* see layout.h */
         .step = monitor_newest_step(&s->monitor),
-        .left_s = status->pace.eta_s,
+        .left_s = status->pace.eta_s > 0 ? status->pace.eta_s : 0, /* NaN if it is missing */
         .moved_s = beats_moved_s(s->monitor.detector.beats, clock_now_s()),
         .leaves_until_s = s->monitor.timing.leaves_until_s};
     progress.has_status &= status->epoch > 0 || status->exit_code >= 0;

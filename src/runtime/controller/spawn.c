@@ -336,6 +336,7 @@ static void start_ordered(struct onward *ow)
     bool is_old_news = code == ONWARD_ERR_LIMIT && control->spawns.lacks_slots;
     control->spawns.lacks_slots = code == ONWARD_ERR_LIMIT;
     if (code != ONWARD_OK) {
+        count = control->spawns.newcomer_count ? control->spawns.newcomer_count : count;
         if (!is_old_news)
             control_tell(
                 ow, MESSAGE(SPAWN_FAILED, "%u %s %s", count, count == 1 ? "" : "s", error.text));

@@ -414,6 +414,13 @@ static void judge_flush(struct cluster *c)
     c->history.was_justified = is_justified(c, c->supervisor->ending);
 }
 
+static void judge_verdict(struct cluster *c, uint32_t host)
+{
+    require(c, c->policy.outlives_hosts, "mpirun cannot go on without a host");
+    require(c, c->run.is_unannounced[host] || !mpirun_is_alive(&c->run),
+            "living members are declared dead");
+}
+
 void judge_action(struct cluster *c, const struct supervisor_action *action)
 {
     struct machine *machine = &c->machines[action->host];
@@ -439,9 +446,7 @@ void judge_action(struct cluster *c, const struct supervisor_action *action)
                 "the copies of a host are removed while they may be needed");
         break;
     case DO_GO_ON_WITHOUT:
-        require(c, c->policy.outlives_hosts, "mpirun cannot go on without a host");
-        require(c, c->run.is_unannounced[action->host] || !mpirun_is_alive(&c->run),
-                "living members are declared dead");
+        judge_verdict(c, action->host);
         break;
     case DO_TELL_WAITING:
         c->history.waits_s = c->now_s;

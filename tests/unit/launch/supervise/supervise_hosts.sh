@@ -43,7 +43,8 @@ for n in 1 2 3 4 5 6; do host n$n hang; done # all of them cost the time of one
 run hosts:hangs 0 --hosts 'n[0-6]:1' --agent "$agent -x"; used 1 n0:1
 says 'host n1: does not answer'; says 'host n6: does not answer'; says 'going on with 1 of 7 hosts'
 healthy; over host-dies 0; relaunches 1; used 2 n0:1; lost n1; says 'host n1: cannot be reached'
-healthy; over agent-dies 0; relaunches 1; used 2 n0:1; lost n1; says 'the connection to host n1 broke'
+healthy; over outlives 0; relaunches 0; says 'host n1 was lost: the task goes on without it'
+healthy; over agent-dies 0 --recovery restart; relaunches 1; used 2 n0:1; lost n1; says 'the connection to host n1 broke'
 # mpirun's daemons start through the keepers, so a restart calls no agent.
 healthy; over daemon 0; relaunches 1; says 'daemon 1 speaks'; says 'daemon 2 speaks'
 [ "$(cat "$work/daemon/daemons")" = "$(printf '7\n7')" ] || fail "daemon: exit statuses $(cat "$work/daemon/daemons")"

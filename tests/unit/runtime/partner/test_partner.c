@@ -90,8 +90,9 @@ static const struct {
     bool is_replaced;  /* by the copy that comes, where none of before is known to be whole */
 } held[] = {
     {{1, 9, 130, 0, 2, 0, 0}, true, false},
-    {{2, 6, 130, 0, 1, 0, 0}, true, false},
-    {{2, 6, 130, 1, 2, 1, 0}, true, false},
+    {{2, 6, 100, 0, 1, 0, 0}, true, false},
+    {{2, 6, 100, 1, 2, 1, 0}, true, false},
+    {{2, 6, 130, 1, 2, 1, 0}, false, false}, /* Another start may find this later set whole. */
     {{2, 7, 100, 1, 2, 1, 0}, true, true},
     {{2, 7, 110, 1, 2, 1, 0}, false, true},
     {{2, 7, 100, 0, 2, 1, 0}, false, false}, /* its own worker sends word of it */
