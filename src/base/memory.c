@@ -12,13 +12,15 @@
 struct version {
     /* The group's line in /proc/self/cgroup has this text after the hierarchy number. */
     const char *line;
-    const char *mount, *limit, *usage, *inactive, *active, *private, *shared, *events;
+    const char *mount, *limit;
+    const char *throttle; /* Above this lower limit the kernel kills nothing, but the job crawls. */
+    const char *usage, *inactive, *active, *private, *shared, *events;
 };
 static const struct version versions[] = {
-    {":memory:", "/sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes",
+    {":memory:", "/sys/fs/cgroup/memory", "memory.limit_in_bytes", NULL, "memory.usage_in_bytes",
      "total_inactive_file", "total_active_file", "total_rss", "total_shmem", "memory.oom_control"},
-    {"::", "/sys/fs/cgroup", "memory.max", "memory.current", "inactive_file", "active_file", "anon",
-     "shmem", "memory.events"},
+    {"::", "/sys/fs/cgroup", "memory.max", "memory.high", "memory.current", "inactive_file",
+     "active_file", "anon", "shmem", "memory.events"},
 };
 
 /* Reads the number after `name` at the start of a line; "" reads the file's first number. Returns
@@ -54,8 +56,12 @@ static uint64_t count_in_group(const char *group, const char *file, const char *
 static void look_at_group(const struct version *version, const char *group, uint64_t host_bytes,
                           struct memory_use *use)
 {
-    uint64_t limit, usage, inactive = 0, active = 0;
-    if (!read_of_group(group, version->limit, "", &limit) || limit / 2 > host_bytes ||
+    uint64_t limit = UINT64_MAX, throttle, usage, inactive = 0, active = 0;
+    read_of_group(group, version->limit, "", &limit);
+    if (version->throttle && read_of_group(group, version->throttle, "", &throttle) &&
+        throttle < limit)
+        limit = throttle;
+    if (limit == UINT64_MAX || limit / 2 > host_bytes ||
         !read_of_group(group, version->usage, "", &usage))
         return;
     read_of_group(group, "memory.stat", version->inactive, &inactive);

@@ -4,7 +4,8 @@ import pathlib
 import re
 from typing import Iterator
 
-_CGROUPS = (("", "memory.max", "anon shmem"), ("memory", "memory.limit_in_bytes", "total_rss total_shmem"))
+_CGROUPS = (("", "memory.max", "anon shmem"), ("", "memory.high", "anon shmem"),
+            ("memory", "memory.limit_in_bytes", "total_rss total_shmem"))
 
 
 def read_field(text: str, name: str) -> int:

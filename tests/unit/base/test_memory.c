@@ -67,6 +67,21 @@ START_TEST(the_limit_of_a_job_holds)
 }
 END_TEST
 
+/* Slurm sets memory.high to --mem, and memory.max above it if the site allows that. */
+START_TEST(the_limit_at_which_the_kernel_throttles_holds)
+{
+    put("/proc/self/cgroup", "0::/job_7\n");
+    put("/sys/fs/cgroup/job_7/memory.current", "3000\n");
+    put("/sys/fs/cgroup/job_7/memory.high", "4000\n");
+    put("/sys/fs/cgroup/job_7/memory.max", "max\n");
+    ck_assert_uint_eq(memory_available_bytes(root), 1000);
+    put("/sys/fs/cgroup/job_7/memory.max", "6000\n");
+    ck_assert_uint_eq(memory_look(root, 0).limit_bytes, 4000);
+    put("/sys/fs/cgroup/job_7/memory.high", "max\n");
+    ck_assert_uint_eq(memory_look(root, 0).limit_bytes, 6000);
+}
+END_TEST
+
 START_TEST(the_limit_of_the_older_groups_holds)
 {
     put("/proc/self/cgroup", "5:cpu:/elsewhere\n4:memory:/slurm/job_7\n0::/\n");
@@ -120,6 +135,7 @@ int main(void)
     tcase_add_test(tests, only_the_jobs_own_shortages_count);
     tcase_add_test(tests, a_host_that_says_nothing_has_no_bound);
     tcase_add_test(tests, the_limit_of_a_job_holds);
+    tcase_add_test(tests, the_limit_at_which_the_kernel_throttles_holds);
     tcase_add_test(tests, the_limit_of_the_older_groups_holds);
     tcase_add_test(tests, another_process_has_its_own_groups);
     suite_add_tcase(suite, tests);
