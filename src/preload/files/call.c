@@ -268,6 +268,9 @@ static bool begin_locked(struct call *call, int directory, bool follows, bool op
     if (call->intent == INTENT_REMOVE && files_is_temporary(call->canonical))
         files_leave_alone(call->canonical, false);
     alias_apply_all(call->canonical);
+    if (files_are_repeated() &&
+        (call->intent == INTENT_MAKE || (call->intent == INTENT_OPEN && (call->flags & O_CREAT))))
+        scratch_lend_directory(call->canonical);
     return true;
 }
 

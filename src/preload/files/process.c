@@ -54,6 +54,8 @@ static const char *const cache_variables[] = {"XDG_CACHE_HOME",
                                               "HF_MODULES_CACHE",
                                               "TIKTOKEN_CACHE_DIR",
                                               "NUMBA_CACHE_DIR",
+                                              "MIOPEN_USER_DB_PATH",
+                                              "MIOPEN_CUSTOM_CACHE_DIR",
                                               "MPLCONFIGDIR",
                                               "WANDB_CACHE_DIR",
                                               NULL};

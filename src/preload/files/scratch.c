@@ -372,6 +372,14 @@ static bool lend_parents(const char *path)
     return true;
 }
 
+void scratch_lend_directory(const char *path)
+{
+    char parent[PATH_MAX];
+    if (path_join(parent, path, "") && path_go_up(parent) && !path_exists(parent) &&
+        scratch_is_directory(parent))
+        (void)lend_parents(path); /* Otherwise the caller's own call fails. */
+}
+
 bool scratch_create_node(const char *path, char *place)
 {
     return scratch_create(path, false, place) && (!path_exists(place) || fail(EEXIST)) &&

@@ -57,6 +57,9 @@ const char *scratch_next_original(const char *directory, const struct row **curs
 bool scratch_locate(const char *path, char *place);
 /* Finds where to create the path, which fails if the path exists and is not prepared. */
 bool scratch_create(const char *path, bool is_directory, char *place);
+/* A file that is not followed, such as a lock, is made at its real path. If only the scratch tree
+ * has its directory, this makes the real one. */
+void scratch_lend_directory(const char *path);
 /* Other processes look for a node at its real path, also after the arrival. So the caller makes it
  * there, where this call has removed the node of an earlier start. A copy at `place` lets it show.
  */

@@ -244,6 +244,28 @@ START_TEST(pipes_and_sockets_are_made_again)
 }
 END_TEST
 
+/* A new node's disk lacks the folder that the first setup has made. */
+START_TEST(a_lock_or_a_cache_is_made_in_a_folder_of_the_repeated_setup)
+{
+    for (int start = 1; start <= 2; start++) {
+        START (start, start == 1 ? FRESH : 1) {
+            DO(mkdir("local", 0777) + mkdir("local/sets", 0777) + mkdir("local/logs", 0777));
+            DO(close(open("local/sets/builder.lock", O_CREAT | O_RDWR, 0666)));
+            DO(mkdir("local/logs/wandb", 0777));
+            FAILS(open("nowhere/builder.lock", O_CREAT | O_RDWR, 0666), ENOENT);
+            put("local/sets/staged", "w", "data");
+            HOLDS("local/sets/staged", "data");
+            if (start == 1) {
+                arrive();
+                note(1);
+            }
+        }
+        IS_MISSING("nowhere");
+        DO(system("rm -rf local"));
+    }
+}
+END_TEST
+
 START_TEST(a_wrong_path_fails_as_it_did_the_first_time)
 {
     put("input", "w", "");
@@ -310,6 +332,7 @@ int main(void)
                             an_open_hdf5_file_is_named_and_never_mixed,
                             a_detached_start_sees_its_writes_and_changes_nothing,
                             pipes_and_sockets_are_made_again,
+                            a_lock_or_a_cache_is_made_in_a_folder_of_the_repeated_setup,
                             a_wrong_path_fails_as_it_did_the_first_time,
                             the_kernel_and_a_spawn_write_no_real_file_either};
     return run_tests("setup", tests, sizeof tests / sizeof *tests);
