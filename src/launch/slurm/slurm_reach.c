@@ -69,15 +69,15 @@ static char *write_command(int count, char **words, bool has_variables, bool is_
     return NULL;
 }
 
-/* Unsets the variables that srun would read as options. They were meant for the job script's own
- * steps. */
+/* Unsets the variables that srun and pyxis would read as options. They were meant for the job
+ * script's own steps. */
 static void forget_options(void)
 {
     static const char *const kept[] = {
         "SLURM_JOB_ID=",  "SLURM_ARRAY_JOB_ID=", "SLURM_ARRAY_TASK_ID=",
         "SLURM_CONF=",    "SLURM_CLUSTERS=",     "SLURM_CLUSTER_NAME=",
         "SLURM_NETWORK=", "SLURM_JWT=",          NULL};
-    static const char *const options[] = {"SLURM_", "SRUN_", NULL};
+    static const char *const options[] = {"SLURM_", "SRUN_", "PYXIS_", NULL};
     char name[128];
     for (char **each = environ; *each;) {
         size_t length = strcspn(*each, "=");

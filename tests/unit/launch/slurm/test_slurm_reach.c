@@ -99,6 +99,18 @@ START_TEST(asks_for_no_gpus_where_there_are_none)
 }
 END_TEST
 
+/* pyxis would start the keeper inside the image, which lacks onward. */
+START_TEST(takes_no_container_from_the_job_scripts_variables)
+{
+    char output[64];
+    begin_array_job();
+    setenv("PYXIS_CONTAINER_IMAGE", "trainer.sqsh", 1);
+    reach("${PYXIS_CONTAINER_IMAGE:-none}", output, sizeof output);
+    ck_assert_str_eq(output, "none\n");
+    end_job();
+}
+END_TEST
+
 /* Its host has an ID of its own, and the same part of the work as all others. */
 START_TEST(knows_the_array_on_a_joined_host)
 {
@@ -158,6 +170,7 @@ int main(void)
     tcase_add_test(tests, has_all_gpus_of_the_host);
     tcase_add_test(tests, leaves_gpus_alone_as_a_helper);
     tcase_add_test(tests, asks_for_no_gpus_where_there_are_none);
+    tcase_add_test(tests, takes_no_container_from_the_job_scripts_variables);
     tcase_add_test(tests, knows_the_array_on_a_joined_host);
     tcase_add_loop_test(tests, uses_the_network_of_the_whole_job, 0, 2);
     tcase_add_loop_test(tests, takes_nothing_from_the_users_step, 0, sizeof kinds / sizeof *kinds);
