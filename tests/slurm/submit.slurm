@@ -34,8 +34,9 @@ job=$(echo "$answer" | sed -n 's/^job \([0-9]*\) is submitted.*/\1/p')
 [ -n "$job" ] || fail "submit said: $answer"
 await_step 60 submitted 50
 onward_at_login status "$job" | grep -q submitted || fail "no status by the job's ID"
+before_loss submitted
 "$lab" kill n2
-await 60 has_opening submitted 2
+survives submitted 2 memory n2
 mark_down n2
 release_end
 job_ends 150 "$job" COMPLETED 0:0
