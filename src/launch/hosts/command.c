@@ -369,6 +369,8 @@ static void add_open_mpi(struct list *list, const struct command_settings *setti
     if (command_recovers_in_place(settings)) {
         add_all(list, (const char *const[]){"--with-ft", "ulfm"}, 2);
         add_default(list, "--mca", "pml", "ob1");
+        if (settings->transports)
+            add_default(list, "--mca", "btl", settings->transports);
         add_default(list, "--mca", "coll", COMMAND_SAFE_COLLECTIVES);
         add_default(list, "--mca", "async_mpi_finalize", "1");
         add_parameter(list, "state_base_recoverable", "1");

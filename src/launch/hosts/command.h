@@ -35,7 +35,8 @@ struct command_hosts {
 
 struct command_settings {
     const char *mpirun;
-    const char *guard; /* the path of libonward-guard (preload/guard/guard.h), or NULL */
+    const char *guard;      /* the path of libonward-guard (preload/guard/guard.h), or NULL */
+    const char *transports; /* of network_choose_transports, or NULL */
     const struct dialect *dialect; /* NULL stands for Open MPI 5. */
     uint32_t rank_count;           /* workers, spares and the controller; 0: mpirun decides */
     uint32_t later_ranks; /* Of these, so many belong to programs behind a colon in `program`. */

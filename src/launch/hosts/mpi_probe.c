@@ -46,6 +46,7 @@ void mpi_probe_here(const struct command_settings *settings, const char *mode, u
     const char *program[] = {path, mode};
     struct command_settings here = {.mpirun = settings->mpirun,
                                     .guard = settings->guard,
+                                    .transports = settings->transports,
                                     .dialect = settings->dialect,
                                     .is_root = settings->is_root,
                                     .in_allocation = settings->in_allocation,

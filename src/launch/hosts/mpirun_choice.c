@@ -6,6 +6,7 @@
 
 #include "base/match.h"
 #include "base/say.h"
+#include "launch/hosts/network.h"
 #include "launch/programs/find.h"
 #include "preload/guard/guard.h"
 
@@ -25,6 +26,7 @@ static const char *find_guard(char path[PATH_MAX])
 int mpirun_choose(struct mpirun_choice *choice, enum mpirun_user user,
                   struct command_settings *command, struct error *error)
 {
+    char devices[256];
     const char *prterun = getenv("OMPI_PRTERUN");
     if (prterun && ends_with(prterun, "/" PRTERUN_PROGRAM)) /* The launcher needs the real one. */
         unsetenv("OMPI_PRTERUN");
@@ -51,5 +53,9 @@ int mpirun_choose(struct mpirun_choice *choice, enum mpirun_user user,
                          "name its mpirun with --mpirun",
                          choice->path);
     command->guard = command->dialect->is_hydra ? NULL : find_guard(choice->guard);
+    network_find("/sys/class", devices, sizeof devices);
+    /* The question takes 0.2 s, so it is left out where nothing suggests UCX. */
+    if (command_recovers_in_place(command) && (*devices || getenv("OMPI_MCA_btl")))
+        command->transports = network_choose_transports(choice->path);
     return ONWARD_OK;
 }

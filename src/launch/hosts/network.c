@@ -32,21 +32,52 @@ void network_find(const char *root, char *devices, size_t devices_bytes)
     add_devices(root, "cxi", devices, devices_bytes);        /* Slingshot */
 }
 
-static bool has_uct(const char *mpirun)
+/* The components of Open MPI's framework btl that are installed, and that its settings allow. */
+struct transports {
+    bool has_self, has_tcp, has_uct;
+};
+
+/* `selection` names either the allowed components, or after ^ the excluded ones. */
+static bool is_selected(const char *selection, const char *name)
+{
+    char list[256], word[16];
+    bool excludes = *selection == '^';
+    snprintf(list, sizeof list, ",%.*s,", (int)strcspn(selection + excludes, "\n"),
+             selection + excludes);
+    snprintf(word, sizeof word, ",%s,", name);
+    return !strcmp(list, ",,") || (strstr(list, word) != NULL) != excludes;
+}
+
+/* ompi_info also lists the components that a site's parameter file excludes. */
+static struct transports ask_transports(const char *mpirun)
 {
     static const char script[] = "info=${0%/*}/ompi_info; [ -x \"$info\" ] || info=ompi_info\n"
-                                 "\"$info\" --parsable | grep -q '^mca:btl:uct:'";
+                                 "\"$info\" --parsable --param btl all --level 2 |\n"
+                                 "grep -e :param:btl:value: -e ^mca:btl:uct:version:";
+    static const char value[] = ":param:btl:value:";
     static struct captured_result result;
     char *const command[] = {(char *)"sh", (char *)"-c", (char *)script, (char *)mpirun, NULL};
-    return captured_run(command, INFO_LIMIT_S, &result, NULL) == ONWARD_OK &&
-           result.exit_status == 0;
+    if (captured_run(command, INFO_LIMIT_S, &result, NULL) != ONWARD_OK)
+        result.output[0] = '\0';
+    const char *line = strstr(result.output, value), *selection = line ? line + strlen(value) : "";
+    return (struct transports){is_selected(selection, "self"), is_selected(selection, "tcp"),
+                               is_selected(selection, "uct") && strstr(result.output, ":uct:")};
+}
+
+const char *network_choose_transports(const char *mpirun)
+{
+    struct transports allowed = ask_transports(mpirun);
+    if (allowed.has_self && allowed.has_tcp)
+        return NULL;
+    return allowed.has_uct ? "self,sm,tcp,uct" : "self,sm,tcp";
 }
 
 /* Whether recovery in place uses one of these devices. The Open MPI of this mpirun needs the
  * component uct for that, which by default takes only the devices mlx4_0 and mlx5_0. */
 static bool network_survives(const char *devices, const char *mpirun)
 {
-    return (strstr(devices, "mlx5_0") || strstr(devices, "mlx4_0")) && has_uct(mpirun);
+    return (strstr(devices, "mlx5_0") || strstr(devices, "mlx4_0")) &&
+           ask_transports(mpirun).has_uct;
 }
 
 const char *network_text(const char *devices, const struct command_settings *command, bool restarts)

@@ -11,6 +11,10 @@
  * kernel's directory of device classes, normally /sys/class. */
 void network_find(const char *root, char *devices, size_t devices_bytes);
 
+/* Recovery in place needs the pml ob1. A site that uses UCX may have turned off the transports of
+ * ob1, so that it reaches no peer. Returns a value for Open MPI's parameter btl then, or NULL. */
+const char *network_choose_transports(const char *mpirun);
+
 /* Returns the words that complete "messages go over". If restarts is set, MPI chooses the network
  * as it would without onward. */
 const char *network_text(const char *devices, const struct command_settings *command,

@@ -10,23 +10,28 @@
 
 static const char slow[] = "TCP, not the fast network (see --recovery)";
 static const struct {
-    const char *device, *component, *in_place, *devices;
+    const char *device, *component, *selection, *in_place, *devices, *transports;
 } hosts[] = {
-    {"", "uct", "TCP", ""},
-    {"infiniband/mlx5_0", "uct", "InfiniBand", "mlx5_0"},
-    {"infiniband/mlx5_0", "tcp", slow, "mlx5_0"},
-    {"infiniband/mlx5_bond_0", "uct", slow, "mlx5_bond_0"},
-    {"infiniband/hfi1_0", "uct", slow, "hfi1_0"},
-    {"cxi/cxi0", "uct", slow, "cxi0"},
+    {"", "uct", "", "TCP", "", NULL},
+    {"infiniband/mlx5_0", "uct", "", "InfiniBand", "mlx5_0", NULL},
+    {"infiniband/mlx5_0", "tcp", "", slow, "mlx5_0", NULL},
+    {"infiniband/mlx5_0", "uct", "^uct,openib,ofi", slow, "mlx5_0", NULL},
+    {"infiniband/mlx5_0", "uct", "self", slow, "mlx5_0", "self,sm,tcp"},
+    {"infiniband/mlx5_0", "uct", "^sm,tcp", "InfiniBand", "mlx5_0", "self,sm,tcp,uct"},
+    {"infiniband/mlx5_0", "uct", "tcp,self", slow, "mlx5_0", NULL},
+    {"infiniband/mlx5_bond_0", "uct", "", slow, "mlx5_bond_0", NULL},
+    {"infiniband/hfi1_0", "uct", "", slow, "hfi1_0", NULL},
+    {"cxi/cxi0", "uct", "", slow, "cxi0", NULL},
 };
 
-static void write_ompi_info(const char *directory, const char *component)
+static void write_ompi_info(const char *directory, const char *component, const char *selection)
 {
     char path[64];
     snprintf(path, sizeof path, "%s/ompi_info", directory);
     FILE *file = fopen(path, "w");
     ck_assert_ptr_nonnull(file);
     fprintf(file, "#!/bin/sh\necho mca:btl:%s:version:mca:2.1.0\n", component);
+    fprintf(file, "echo 'mca:btl:base:param:btl:value:%s'\n", selection);
     ck_assert_int_eq(fclose(file), 0);
     ck_assert_int_eq(chmod(path, 0700), 0);
 }
@@ -43,12 +48,13 @@ START_TEST(names_the_network)
         }
     network_find(root, devices, sizeof devices);
     ck_assert_str_eq(devices, hosts[_i].devices);
-    write_ompi_info(root, hosts[_i].component);
+    write_ompi_info(root, hosts[_i].component, hosts[_i].selection);
     snprintf(path, sizeof path, "%s/mpirun", root);
     struct command_settings command = {.mpirun = path};
     ck_assert_str_eq(network_text(devices, &command, false), hosts[_i].in_place);
     ck_assert_str_eq(network_text(devices, &command, true),
                      *devices ? "the fast network that MPI chooses" : "TCP");
+    ck_assert_pstr_eq(network_choose_transports(path), hosts[_i].transports);
     command.dialect = dialect_of_wheel();
     ck_assert_int_eq(strncmp(network_text(devices, &command, true), "TCP", 3), 0);
     ck_assert_int_eq(strncmp(network_text(devices, &command, false), "TCP", 3), 0);
