@@ -1,9 +1,10 @@
 /* fake_member.c - stands in for a member in the supervise scripts: sends heartbeats to the launcher
  * and says no more.
  *
- *     fake_member HOST PID SECONDS [ends]
+ *     fake_member HOST PID SECONDS [ends|joined]
  *
- * claims to be process PID on HOST for so long; with "ends" it says at last that it leaves. */
+ * claims to be process PID on HOST for so long; with "ends" it says at last that it leaves. With
+ * "joined" it has a member's number. */
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -49,12 +50,13 @@ int main(int argc, char **argv)
     snprintf(beat.host, sizeof beat.host, "%s", argv[1]);
     beat.pid = atoi(argv[2]);
     beat.incarnation = atoll(incarnation);
+    beat.member = argc > 4 && !strcmp(argv[4], "joined") ? (uint32_t)beat.pid : 0;
     int count = (int)(atof(argv[3]) * BEATS_PER_S);
     for (int i = 0; i < count; i++) {
         send_beat(&beat);
         usleep(TURN_US);
     }
-    beat.ends = argc > 4;
+    beat.ends = argc > 4 && !strcmp(argv[4], "ends");
     if (beat.ends)
         send_beat(&beat);
     return EXIT_SUCCESS;

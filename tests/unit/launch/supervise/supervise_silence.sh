@@ -17,7 +17,7 @@ members() {
 hosts() {
     run host-silent 0 --detect 1; relaunches 1; says 'host n3 was silent for 1 s at step 5: starting again'
     run half-silent 0 --detect 1; relaunches 1; says 'process 77 on host n3) was silent for 1 s and could not be killed'
-    over keeper-stops 0 --detect 1; relaunches 1; used 2 n0:1; lost n1; says 'host n1 was silent for 1 s'
+    over keeper-stops 0 --detect 1 --recovery restart; relaunches 1; used 2 n0:1; lost n1; says 'host n1 was silent for 1 s'
 }
 
 lanes=
