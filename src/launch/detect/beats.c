@@ -122,6 +122,7 @@ void beats_take(struct beats *beats, const struct beat *beat, double now_s)
         take_longest(entry, beat);
     if (is_new || (beat->rank >= 0 && !beat->is_held_up))
         entry->flowed_s = now_s;
+    entry->is_outdated = false;
     if (!is_new && beat->moves != entry->beat.moves)
         entry->moved_s = now_s;
     if (!is_new && now_s - entry->beat_s > beats->settings.detect_s / 2)
@@ -271,6 +272,8 @@ void beats_excuse(struct beats *beats, double pause_s, double now_s)
 void beats_lost(struct beats *beats, uint32_t member, const char *host, int64_t pid)
 {
     const struct entry *known = find_process(beats, host, (int32_t)pid);
+    for (uint32_t i = 0; i < beats->count; i++)
+        beats->entries[i].is_outdated = true;
     if (known && known->beat.member == member) {
         struct entry *entry = &beats->entries[known - beats->entries];
         entry->gone = entry->lost = true;

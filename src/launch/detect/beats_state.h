@@ -25,6 +25,7 @@ struct entry {
     bool gone, killed;
     bool is_of_program; /* `killed` means the program of this relay, which lives on */
     bool lost;          /* The member is gone, and the others know it. */
+    bool is_outdated;   /* `beat` is older than a loss, and may show the wait for that member. */
 };
 
 struct beats {

@@ -82,8 +82,8 @@ static struct lineup_view view_lineup(const struct beats *beats, double now_s)
         }
         if (epoch == 0)
             epoch = entry->beat.epoch;
-        view.settled &=
-            entry->beat.epoch == epoch && now_s - entry->beat_s <= beats->settings.detect_s;
+        view.settled &= entry->beat.epoch == epoch && !entry->is_outdated &&
+                        now_s - entry->beat_s <= beats->settings.detect_s;
         if (entry->beat.rank >= 0)
             view_worker(entry, &view);
     }

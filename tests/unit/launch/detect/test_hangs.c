@@ -336,6 +336,9 @@ START_TEST(waits_for_who_was_killed_to_be_gone)
     beats_killed(beats, beats_find(beats, now_s).index, now_s);
     expect_nothing();
     beats_lost(beats, 2, "", 0);
+    expect_nothing(); /* The others may have waited for that member, and have gone on since. */
+    for (int i = 0; i < 4; i++)
+        take(i, "a");
     expect(BEATS_STUCK, 102, "a");
 }
 END_TEST
