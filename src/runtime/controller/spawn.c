@@ -191,17 +191,21 @@ static int name_file(const struct onward *ow, const char *prefix, const char *na
                      ow->run.path, name, TRANSPORT_INFO_BYTES - 1 - strlen(prefix));
 }
 
-/* Writes a line for each newcomer. `hosts` is NAME:COUNT,... */
-static int write_host_file(const char *path, const char *hosts, struct error *error)
+/* Writes a line for each newcomer. `hosts` is NAME:COUNT,... An mpirun that was given no hosts
+ * knows its own only by the name that the host has for itself. */
+static int write_host_file(const struct onward *ow, const char *path, const char *hosts,
+                           struct error *error)
 {
     char name[PLACE_NAME_BYTES];
     struct file_stream stream;
     int code = file_stream_open(&stream, path, error);
     if (code != ONWARD_OK)
         return code;
-    for (uint32_t count; place_next_host(&hosts, name, &count);)
+    for (uint32_t count; place_next_host(&hosts, name, &count);) {
+        bool is_own = place_same_host(control_listed_host(ow, name), ow->host);
         while (count-- > 0)
-            fprintf(stream.file, "%s\n", name);
+            fprintf(stream.file, "%s\n", is_own ? ow->host : name);
+    }
     return file_stream_finish(ONWARD_OK, &stream, error);
 }
 
@@ -275,7 +279,7 @@ static int spawn_on(struct onward *ow, const struct command *command, const char
     if (code == ONWARD_OK && *hosts)
         code = name_file(ow, "", HOST_FILE, host_file, error);
     if (code == ONWARD_OK && *hosts)
-        code = write_host_file(host_file, hosts, error);
+        code = write_host_file(ow, host_file, hosts, error);
     return code == ONWARD_OK ? spawn_watched(ow, command, &spawn, &watch, error) : code;
 }
 
