@@ -193,7 +193,8 @@ class Soak:
         """Each has a /tmp and a /dev/shm of its own."""
         del self.environment["TMPDIR"], self.environment["ONWARD_LOCAL_DIR"]
         lab = {"LAB_NAME": "onwsoak", "LAB_SUBNET": "10.79.1", "LAB_SHARE": f"{SOURCE}:{self.build}",
-               "LAB_LIFE_S": "100000"}
+               "LAB_LIFE_S": "100000",
+               "LAB_ALIVE_S": "5"}  # A killed launcher's agent waits so long for a host without power.
         self.environment.update(lab)
         self.lab_environment = {**os.environ, **lab}  # without the mark by which victims are found
         subprocess.run([LAB, "down"], env=self.lab_environment, check=False)
