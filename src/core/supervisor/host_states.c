@@ -273,7 +273,8 @@ static bool is_quiet(const struct supervisor *s, const struct supervised_host *h
 }
 
 /* If most hosts are silent, this may be the smaller side of a split network. Only a restart finds
- * that out (majority.c). */
+ * that out (majority.c). A launcher that stood still, as on its file server, may have missed such a
+ * silence. */
 bool supervisor_may_go_on_without(const struct supervisor *s, const struct supervised_host *host)
 {
     uint32_t quiet = 0, heard = 0;
@@ -282,7 +283,7 @@ bool supervisor_may_go_on_without(const struct supervisor *s, const struct super
         heard += supervisor_host_answers(each) && !is_quiet(s, each);
     }
     return s->policy.outlives_hosts && !host->is_local && s->run.progress.has_lineup &&
-           s->run.outcome == OUTCOME_NONE && quiet <= heard;
+           s->run.outcome == OUTCOME_NONE && quiet <= heard && s->now_s >= s->unsure_until_s;
 }
 
 bool supervisor_hears(const struct supervisor *s, const struct supervised_host *host)
@@ -402,6 +403,8 @@ static void let_go(struct supervisor *s, struct supervised_host *host)
 static void excuse_pause(struct supervisor *s)
 {
     double excused_s = s->now_s - s->ticked_s - s->policy.detect_s / 4;
+    if (s->ticked_s > 0 && s->now_s - s->ticked_s > s->policy.detect_s)
+        s->unsure_until_s = s->now_s + s->policy.detect_s / 2;
     for (uint32_t i = 0; excused_s > 0 && i < s->host_count; i++) {
         struct supervised_host *host = &s->hosts[i];
         host->heard_s = host->heard_s + excused_s < s->now_s ? host->heard_s + excused_s : s->now_s;

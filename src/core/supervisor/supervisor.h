@@ -381,10 +381,11 @@ struct supervisor {
     struct supervisor_policy policy;
     enum task_state state;
     double now_s, ticked_s, since_s; /* of the newest event, the newest tick, and the state */
-    double answered_s;               /* when a keeper last answered for the first time */
-    double stragglers_until_s;       /* A restart waits for silent hosts; see majority.c. */
-    uint32_t wanted;                 /* workers and spares */
-    int starts;                      /* of mpirun, without standbys that were given up */
+    double unsure_until_s;     /* The launcher has just stood still, and may have missed a split. */
+    double answered_s;         /* when a keeper last answered for the first time */
+    double stragglers_until_s; /* A restart waits for silent hosts; see majority.c. */
+    uint32_t wanted;           /* workers and spares */
+    int starts;                /* of mpirun, without standbys that were given up */
     struct incarnation run;
     struct next_start next;
     struct changeover changeover;
