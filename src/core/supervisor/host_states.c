@@ -272,6 +272,11 @@ static bool is_quiet(const struct supervisor *s, const struct supervised_host *h
     return !host->is_local && s->now_s - host->heard_s > s->policy.detect_s / 2;
 }
 
+bool supervisor_is_unsure(const struct supervisor *s, double now_s)
+{
+    return now_s - s->ticked_s > s->policy.detect_s || now_s < s->unsure_until_s;
+}
+
 /* If most hosts are silent, this may be the smaller side of a split network. Only a restart finds
  * that out (majority.c). A launcher that stood still, as on its file server, may have missed such a
  * silence. */
@@ -283,7 +288,7 @@ bool supervisor_may_go_on_without(const struct supervisor *s, const struct super
         heard += supervisor_host_answers(each) && !is_quiet(s, each);
     }
     return s->policy.outlives_hosts && !host->is_local && s->run.progress.has_lineup &&
-           s->run.outcome == OUTCOME_NONE && quiet <= heard && s->now_s >= s->unsure_until_s;
+           s->run.outcome == OUTCOME_NONE && quiet <= heard && !supervisor_is_unsure(s, s->now_s);
 }
 
 bool supervisor_hears(const struct supervisor *s, const struct supervised_host *host)
@@ -403,7 +408,7 @@ static void let_go(struct supervisor *s, struct supervised_host *host)
 static void excuse_pause(struct supervisor *s)
 {
     double excused_s = s->now_s - s->ticked_s - s->policy.detect_s / 4;
-    if (s->ticked_s > 0 && s->now_s - s->ticked_s > s->policy.detect_s)
+    if (s->now_s - s->ticked_s > s->policy.detect_s)
         s->unsure_until_s = s->now_s + s->policy.detect_s / 2;
     for (uint32_t i = 0; excused_s > 0 && i < s->host_count; i++) {
         struct supervised_host *host = &s->hosts[i];

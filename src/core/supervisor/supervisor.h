@@ -436,6 +436,8 @@ bool supervisor_sees_bug(const struct supervisor *s, const struct program_failur
 bool supervisor_host_answers(const struct supervised_host *host);
 /* Whether the running mpirun would go on if it lost that host now. */
 bool supervisor_may_go_on_without(const struct supervisor *s, const struct supervised_host *host);
+/* Returns whether the launcher has just stood still for so long that it may have missed a split. */
+bool supervisor_is_unsure(const struct supervisor *s, double now_s);
 /* Whether the running mpirun has that host, and its keeper shows no sign of a failure. */
 bool supervisor_hears(const struct supervisor *s, const struct supervised_host *host);
 /* The workers and spares of the next start: s->wanted, and those of hosts that are held back. */

@@ -70,7 +70,8 @@ static void release_if_abandoned(const struct calls *calls, const char *key)
                      json_pack("{s:s, s:s, s:O}", "kind", "release", "key", key, "value", value));
 }
 
-/* A launcher on this host ends the host's ranks itself, so no rank here can be cut off from it. */
+/* A launcher on this host ends the host's ranks itself, so no rank here can be cut off from it.
+ * Only the launcher knows whether a minority of the hosts may go on. */
 static void take_request(struct calls *calls, struct caller *caller, bool is_launcher_local)
 {
     json_t *request = caller->request, *value = json_object_get(calls->board, key_of(request));
@@ -86,7 +87,7 @@ static void take_request(struct calls *calls, struct caller *caller, bool is_lau
                !is_set(request, "replaces")) {
         answer(caller, value, NULL);
     } else if (has_text(request, "kind", "confirm") && is_launcher_local &&
-               !calls->channel->is_closed) {
+               !is_set(request, "minority") && !calls->channel->is_closed) {
         answer(caller, json_true(), NULL);
     } else if (!calls->channel->is_closed) {
         channel_send(calls->channel, json_incref(request));

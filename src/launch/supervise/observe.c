@@ -159,6 +159,9 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
         cause_take_rank_end(&s->cause, message);
     else if (!strcmp(kind, "processes") && is_running)
         detector_take_processes(&s->monitor.detector, message);
+    else if (json_is_true(json_object_get(message, "minority")) &&
+             supervisor_is_unsure(&task->supervisor, clock_now_s()))
+        return; /* The members wait without a step, until the lost hosts cause a relaunch. */
     else if (!strcmp(kind, "confirm"))
         value = json_boolean(is_running);
     else if (!strcmp(kind, "evidence"))

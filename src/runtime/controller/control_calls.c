@@ -129,11 +129,13 @@ json_t *control_ask_slot_limits(const struct onward *ow)
 }
 
 /* MPI reports only a killed process to the other members. */
-static void confirm(const struct onward *ow)
+static void confirm(const struct onward *ow, bool is_minority)
 {
     if (!keeper_call_is_possible())
         return;
-    int fd = call(name_call(ow, "confirm"));
+    json_t *request = name_call(ow, "confirm");
+    json_object_set_new(request, "minority", json_boolean(is_minority));
+    int fd = call(request);
     /* json_is_true is a macro, and evaluates its argument twice. */
     json_t *value = await_value(&fd, ow->options.reform_limit_s);
     if (!json_is_true(value))
@@ -144,7 +146,7 @@ static void confirm(const struct onward *ow)
 void control_confirm_takeover(const struct onward *ow)
 {
     if (ow->seats.count > 0 && strcmp(ow->seats.list[0].host, ow->host) != 0)
-        confirm(ow);
+        confirm(ow, false);
 }
 
 void control_confirm_hosts(const struct onward *ow, const struct change_report *reports, int count)
@@ -152,9 +154,10 @@ void control_confirm_hosts(const struct onward *ow, const struct change_report *
     json_t *missing = json_object();
     for (uint32_t i = 0; i < ow->seats.count; i++)
         json_object_set_nocheck(missing, ow->seats.list[i].host, json_true());
+    size_t host_count = json_object_size(missing);
     for (int i = 0; i < count; i++)
         json_object_del(missing, reports[i].host);
     if (!missing || json_object_size(missing) > 0)
-        confirm(ow);
+        confirm(ow, 2 * json_object_size(missing) > host_count);
     json_decref(missing);
 }
