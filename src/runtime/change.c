@@ -348,17 +348,19 @@ static int settle(struct onward *ow, struct pass *pass, int agreed)
 
 /* Shortens the watchdog's limit for a join. Open MPI 5.0.7 ignores failures while it chooses a
  * context ID, so a loss then hangs all members. A relaunch is faster than waiting for the usual
- * limit, and still finds the newest complete step. */
-static void limit_join(struct onward *ow)
+ * limit, and still finds the newest complete step. A newcomer connects to each member, so a large
+ * task gets longer. */
+static void limit_join(struct onward *ow, int member_count)
 {
-    double limit_s = ow->options.reform_limit_s;
-    watchdog_arm(ow->marks.watchdog, limit_s < JOIN_LIMIT_S ? limit_s : JOIN_LIMIT_S,
-                 WATCHDOG_KILL);
+    static const double each_member_s = 0.2;
+    double limit_s = JOIN_LIMIT_S + each_member_s * member_count;
+    double usual_s = ow->options.reform_limit_s;
+    watchdog_arm(ow->marks.watchdog, limit_s < usual_s ? limit_s : usual_s, WATCHDOG_KILL);
 }
 
 static int join_newcomers(struct onward *ow, struct pass *pass)
 {
-    limit_join(ow);
+    limit_join(ow, pass->size);
     bool offers = ow->control && control_offers_newcomers(ow);
     int code = transport_offer(ow->transport, &offers);
     if (code == ONWARD_OK && offers) {
@@ -406,7 +408,7 @@ static int await_join(struct onward *ow)
     code = transport_await_join(ow->transport, AWAIT_LIMIT_S);
     if (code == ONWARD_OK) {
         fault_at_phase(ow, INJECT_PHASE_JOIN);
-        limit_join(ow);
+        watchdog_arm(ow->marks.watchdog, ow->options.reform_limit_s, WATCHDOG_KILL);
         code = transport_enter(ow->transport);
     }
     if (code != ONWARD_OK)

@@ -201,7 +201,7 @@ since() { echo "$(($(now_ms) - lost_at)) ms after the loss: $*"; }
 steps=160 # A held trial crawls from step 100 on.
 # reference: the same task without a loss and without hosts
 reference() {
-    "$onward" run -n 2 -q --detect $patient_s --task reference -- "$trial" --alloc --steps $steps >"$work/reference.log" 2>&1 ||
+    "$onward" run -n 2 -q --detect $patient_s --task reference -- "$trial" --alloc --steps $steps ${subtasks:+--subtasks $subtasks} >"$work/reference.log" 2>&1 ||
         fail "the reference"
 }
 
@@ -211,7 +211,7 @@ launch() {
     task=$1
     shift
     hold_end
-    start_onward "$task" run --detect $silent_s "$@" -- "$trial" --alloc --steps $steps --pause "${pause_us:-0}"
+    start_onward "$task" run --detect $silent_s "$@" -- "$trial" --alloc --steps $steps ${subtasks:+--subtasks $subtasks} --pause "${pause_us:-0}"
     launcher=$!
 }
 
