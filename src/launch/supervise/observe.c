@@ -448,7 +448,6 @@ static void look_for_failure(struct supervision *s, bool is_gone, bool lingers)
     health_look(&s->health);
     board_release_lost(&s->task.board);
     rollback_look(&s->rollback, &s->task);
-    lost_hosts_look(&s->lost_hosts);
     if (*s->monitor.losses.poison)
         task_tell_outcome(&s->task, OUTCOME_POISON);
     if (is_gone && !plain_waits(&s->plain))
@@ -480,6 +479,7 @@ static void look_at_incarnation(struct supervision *s)
         job_step_look(&s->job_step);
         mpirun_mute(&s->mpirun, s->job_step.is_held);
     }
+    lost_hosts_look(&s->lost_hosts);
     tell_progress(s);
     if (is_gone)
         task_tell_type(&s->task, SUPERVISOR_MPIRUN_EXITED);
