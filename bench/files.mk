@@ -48,7 +48,7 @@ bench_ridge_LDADD = $(BLAS_LIBS) -lm
 bench_ridge_SOURCES = bench/ridge.c bench/bench.h
 
 # How the costs grow with the number of members and of hosts; see doc/developers/scale.md. The hosts need root.
-SCALE_HOSTS = 2 8 32 128
+SCALE_HOSTS = 4 32 128
 bench-scale: all bench-ranks heavy trial bench-empty bench-loss bench-members bench-step bench-sum
 	@$(SHELL) $(srcdir)/bench/members .
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/scale $(SCALE_HOSTS)
