@@ -5,15 +5,21 @@
 #include <dlfcn.h>
 #include <stddef.h>
 
-enum { ROUNDS_PER_YIELD = 256 }; /* A round takes some tens of nanoseconds. */
+#include "base/clock.h"
+
+/* The clock decides, because a round of a wait takes tens of nanoseconds over shared memory, and
+ * microseconds over TCP. */
+enum { YIELD_INTERVAL_NS = 10000 };
 
 static void (*plain_yield)(void);
 
 static void yield_now_and_then(void)
 {
-    static _Thread_local unsigned rounds __attribute__((tls_model("initial-exec")));
-    if (++rounds % ROUNDS_PER_YIELD == 0)
-        plain_yield();
+    static _Thread_local int64_t yielded_ns __attribute__((tls_model("initial-exec")));
+    if (clock_ns() - yielded_ns < YIELD_INTERVAL_NS)
+        return;
+    plain_yield();
+    yielded_ns = clock_ns();
 }
 
 /* Open MPI 5 has no public way to change this after MPI_Init. It even ignores the parameter's

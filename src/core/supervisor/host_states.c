@@ -272,9 +272,14 @@ static bool is_quiet(const struct supervisor *s, const struct supervised_host *h
     return !host->is_local && s->now_s - host->heard_s > s->policy.detect_s / 2;
 }
 
+static bool has_stood_still(const struct supervisor *s, double now_s)
+{
+    return now_s - s->ticked_s > s->policy.detect_s;
+}
+
 bool supervisor_is_unsure(const struct supervisor *s, double now_s)
 {
-    return now_s - s->ticked_s > s->policy.detect_s || now_s < s->unsure_until_s;
+    return has_stood_still(s, now_s) || now_s < s->unsure_until_s;
 }
 
 /* If most hosts are silent, this may be the smaller side of a split network. Only a restart finds
@@ -408,7 +413,7 @@ static void let_go(struct supervisor *s, struct supervised_host *host)
 static void excuse_pause(struct supervisor *s)
 {
     double excused_s = s->now_s - s->ticked_s - s->policy.detect_s / 4;
-    if (s->now_s - s->ticked_s > s->policy.detect_s)
+    if (has_stood_still(s, s->now_s))
         s->unsure_until_s = s->now_s + s->policy.detect_s / 2;
     for (uint32_t i = 0; excused_s > 0 && i < s->host_count; i++) {
         struct supervised_host *host = &s->hosts[i];

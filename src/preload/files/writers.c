@@ -7,7 +7,7 @@
 #include "preload/files/stamps.h"
 #include "preload/files/undo.h"
 
-/* What the history tells of one path. An index is stored plus one, so that 0 is none. */
+/* The history of one path. An index is stored plus one, so that 0 is none. */
 struct file {
     const struct entry *left; /* the newest ENTRY_LEFT, unless the file has changed since */
     int64_t start;
