@@ -53,14 +53,20 @@ checks:
     or_refuse: expected restart files, by `&RESTART ON' in &MOTION / &PRINT
   - lacks: '^\s*WALLTIME\s'
     or_refuse: WALLTIME also ends an SCF loop, and onward knows the time limit; expected no such line
-  - lacks: '^\s*FORMAT\s+(DCD|PDB|ATOMIC)|^\s*FILENAME\s'
-    or_warn: after a failure, such an output has the frames since the last restart twice
   - if: {has: '^\s*RUN_TYPE\s+M'}
-    has: '^\s*&RESTART(\s.*)?\n([^&]*\n)*\s*&EACH\s*\n([^&]*\n)*\s*MD\s+1\s'
+    has: &each_step '^\s*&RESTART(\s.*)?\n([^&]*\n)*\s*&EACH\s*\n([^&]*\n)*\s*MD\s+1\s'
     or_warn: CP2K writes no restart as it stops, so each stop costs the steps since the last one; `MD 1' in &MOTION / &PRINT / &RESTART / &EACH avoids that
   - if: {has: '^\s*ENSEMBLE\s+(NVT|NPT)'}
     has: '^\s*&(NOSE|CSVR|GLE|AD_LANGEVIN)(\s|$)'
     or_refuse: CP2K would leave the thermostat's state out of its restart file; expected its section, such as `&NOSE' in &THERMOSTAT
+doubts:
+  - if: &uncut {has: '^\s*FORMAT\s+(DCD|PDB|ATOMIC)|^\s*FILENAME\s'}
+    after: failure
+    text: &twice an output with its own FORMAT or FILENAME may have the frames since the last restart file twice
+  - {if: [*uncut, {has: '^\s*RUN_TYPE\s+M'}, {lacks: *each_step}], after: restart, text: *twice}
+rewritten:
+  - {file: '{project}-RESTART.wfn', older: '{project}-RESTART.wfn.bak-1'}
+  - {file: '{project}-RESTART.kp', older: '{project}-RESTART.kp.bak-1'}
 stop: {file: '{project}.EXIT_{level}', seconds: 600, looks_every: 20}
 restart:
   files: ['{project}-1.restart', '{project}-1.restart.bak-[0-9]']

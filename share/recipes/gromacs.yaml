@@ -39,9 +39,6 @@ checks:
   - in: line
     lacks: ' -noappend( |$)'
     or_warn: with -noappend, the parts of an output may overlap; `gmx trjcat' drops such frames
-  - in: '{system}.tpr'
-    lacks: 'colvar\s*\{'
-    or_warn: Colvars keeps its state in the checkpoint, but its own files, such as *.colvars.traj, begin anew or overlap after a restart
   # The first word of a line is an action of PLUMED, or a keyword of the action above.
   # The work of a bias, as of MOVINGRESTRAINT, begins at 0 in each start.
   - only: "^\\s*(\\S+:\\s+)?(\\S+=\\S*|\\.\\.\\.|NOPBC|COMPONENTS|CALC_RCT|NLIST|\
@@ -53,6 +50,10 @@ checks:
     or_refuse: expected an action of PLUMED whose state a restart is known to keep
   - lacks: '\bPRINT\b'
     or_warn: with each restart, PLUMED repeats the header of this file, and the row of the checkpoint's step. It also begins PLUMED.OUT anew
+doubts:
+  - if: {in: '{system}.tpr', has: 'colvar\s*\{'}
+    after: restart
+    text: the files of Colvars, such as *.colvars.traj, begin anew or overlap
 stop: {signal: TERM, status: 1, seconds: 30}
 restart:
   files: '{checkpoint}.cpt'

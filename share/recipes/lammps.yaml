@@ -44,6 +44,10 @@ checks:
     or_refuse: expected a fix whose state a restart is known to keep
   - lacks: '^fix \S+ \S+ (ave/.* ave (running|window)|langevin\S* .* (tally yes|gjf)|wall/gran .* wiggle |rigid.* (infile |reinit |custom v_)|deform.* (variable |in several runs)|\S+ .*\$\(\S*elapsed)'
     or_refuse: a restart file lacks the state of this fix in this form
+  # After read_restart, the first step subtracts another flow (lammps/lammps#2944).
+  - if: {has: '^fix \S+ \S+ deform'}
+    lacks: '^(fix|compute) \S+ \S+ (nvt/sllod|temp/deform)|^fix \S+ \S+ deform.* remap v'
+    or_refuse: a restart would give this flow other forces in its first step
   - of: '^compute '
     only: "^compute \\S+ \\S+ (\
       temp(/(com|partial|region|sphere|asphere|body|deform|profile|ramp|chunk|cs))?|pressure|(pe|ke|stress|centroid/stress)(/atom)?|\

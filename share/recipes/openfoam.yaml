@@ -14,8 +14,6 @@ checks:
   - of: '^\s*stopAt\s'
     only: 'stopAt\s+endTime\s*;'
     or_refuse: expected the line `stopAt endTime;'
-  - lacks: '^\s*functions\b'
-    or_warn: each start begins new files in postProcessing, and after a failure these overlap
   - has: '(^|;)\s*startFrom\s+latestTime\s*;'
     or_refuse: expected the line `startFrom latestTime;'
   - lacks: '^\s*purgeWrite\s+1\s*;'
@@ -38,5 +36,9 @@ restart:
   files: ['{case}/{times}*/{step}', '{alone}/{step}']
   whole: when_closed
   ending: '^// \*+ //'
+# Each start has a folder of its own for the tables of function objects. Probes are named after their fields.
+outputs:
+  - files: '{case}/postProcessing/{*,*/*}/[0-9]*/{*.dat,[A-Za-z],rho,nut,p_rgh,omega,epsilon,alpha.water}'
+    frame: ' *([0-9][-+.0-9e]*)\s'
 results: ['{case}/{times}*/[0-9]*/{U,p}', '{alone}/[0-9]*/{U,p}']
 tolerance: 2

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "apps/farm/journal/journal.h"
+#include "base/doubt.h"
 #include "base/portable.h"
 #include "base/say.h"
 #include "base/words.h"
@@ -56,11 +57,32 @@ static int print_result_json(const struct supervise_result *result, const char *
     return result->exit_code ? result->exit_code : printed;
 }
 
-static int conclude(const struct launch_options *options, int exit_code)
+/* Returns false if the task has no doubt about its result. */
+static bool read_doubt(const struct rundir *rundir, char doubt[ERROR_TEXT_BYTES])
 {
-    return options->hooks.conclude
-               ? options->hooks.conclude(options->hooks.conclude_context, exit_code)
-               : exit_code;
+    char path[PATH_MAX + 16];
+    snprintf(path, sizeof path, "%s/" DOUBT_FILE, rundir_path(rundir));
+    FILE *file = fopen(path, "re");
+    if (!file)
+        return false;
+    if (!fgets(doubt, ERROR_TEXT_BYTES, file))
+        snprintf(doubt, ERROR_TEXT_BYTES, "the result may be wrong");
+    doubt[strcspn(doubt, "\r\n")] = '\0';
+    fclose(file);
+    return true;
+}
+
+static int conclude(const struct launch_options *options, const struct rundir *rundir,
+                    int exit_code)
+{
+    char doubt[ERROR_TEXT_BYTES];
+    if (options->hooks.conclude)
+        exit_code = options->hooks.conclude(options->hooks.conclude_context, exit_code);
+    if (exit_code != 0 || doubt_is_accepted() || !read_doubt(rundir, doubt))
+        return exit_code;
+    say("the task is complete, but its result may be wrong, so the status is 1. " DOUBT_ACCEPTANCE
+        " accepts that result");
+    return 1;
 }
 
 static void count_settled(void *context, const struct journal_record *record)
@@ -91,19 +113,12 @@ static int print_line(const struct task_record *record, const char *text, int ex
     return is_trainer ? finish_output(exit_code) : exit_code;
 }
 
-/* A Python program leaves this line if its model may be wrong. Hours of output must not hide it. */
+/* Hours of output must not hide a doubt about the result. */
 static void add_doubt(const struct rundir *rundir, char *text, size_t text_bytes)
 {
-    char path[PATH_MAX + 16], doubt[ERROR_TEXT_BYTES];
-    size_t used = strlen(text);
-    snprintf(path, sizeof path, "%s/doubt.txt", rundir_path(rundir));
-    FILE *file = fopen(path, "re");
-    if (!file)
-        return;
-    if (fgets(doubt, sizeof doubt, file))
-        snprintf(text + used, text_bytes - used, "; warning: %.*s", (int)strcspn(doubt, "\r\n"),
-                 doubt);
-    fclose(file);
+    char doubt[ERROR_TEXT_BYTES];
+    if (read_doubt(rundir, doubt))
+        words_add(&(struct words){text, strlen(text), text_bytes}, "; warning: %s", doubt);
 }
 
 /* The same holds for what a restart of a script would miss. */
@@ -185,7 +200,8 @@ int ending_report(const struct launch_options *options, struct supervise_result 
     const char *place = result_place(rundir, path, sizeof path);
     bool is_farm = task_kind_of(record)->counts_commands;
     bool is_resumable = result->exit_code == EXIT_RESUMABLE || result->exit_code == EXIT_TOO_FEW;
-    result->exit_code = conclude(options, result->exit_code);
+    bool has_completed = result->exit_code == 0;
+    result->exit_code = conclude(options, rundir, result->exit_code);
     if (result->program_status && task_kind_of(record)->has_mpirun_line)
         result->exit_code = result->program_status;
     if (is_farm && strcmp(result->state, "complete") != 0)
@@ -214,10 +230,11 @@ int ending_report(const struct launch_options *options, struct supervise_result 
     if (!options->quiet)
         tell_suspects(rundir, end.has_fixed_ranks);
     if (result->exit_code != 0) {
-        bool is_requeued =
-            options->requeue && batch_now() && has_more_to_do(result, result->exit_code);
+        bool is_requeued = options->requeue && batch_now() && !has_completed &&
+                           has_more_to_do(result, result->exit_code);
         /* The warning of NaN has said how to go back. A bug's cause is the very last line. */
-        bool advises = !is_requeued && !has_nan, is_bug = needs_fix(result) && !is_resumable;
+        bool advises = !is_requeued && !has_nan && !has_completed,
+             is_bug = needs_fix(result) && !is_resumable;
         if (advises && is_bug)
             tell_how_to_go_on(result, record, false);
         if (!is_requeued || strlen(text) > plain_length || !next_job_tells_all(result))
@@ -288,7 +305,7 @@ bool ending_is_there(const struct launch_options *options, const struct rundir *
         *exit_code = EXIT_USAGE;
         return is_beyond(options, rundir, record);
     }
-    struct supervise_result result = {.exit_code = conclude(options, 0),
+    struct supervise_result result = {.exit_code = conclude(options, rundir, 0),
                                       .state = "complete",
                                       .text = "was complete already",
                                       .status = {.step = completion.step,
@@ -304,6 +321,7 @@ bool ending_is_there(const struct launch_options *options, const struct rundir *
     snprintf(text, sizeof text, "task %s is complete already: %lld %s%s, %s", record->task,
              (long long)completion.step, task_kind_of(record)->counts_commands ? "command" : "step",
              completion.step == 1 ? "" : "s", place);
+    add_doubt(rundir, text, sizeof text);
     *exit_code = print_line(record, text, result.exit_code);
     return true;
 }

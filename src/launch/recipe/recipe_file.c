@@ -78,18 +78,23 @@ static const struct shape output = {.keys = KEYS(KEY("files", FORM, .is_list = t
                                     .bare = "files"};
 static const struct shape remade = {
     .keys = KEYS(KEY("file", FORM, .is_needed = true), KEY("same", TEXT, .is_needed = true))};
+static const struct shape doubt = {
+    .keys = KEYS(ITEMS("if", test), KEY("text", TEXT, .is_needed = true),
+                 KEY("after", CHOICE, .is_needed = true, .choices = LIST("failure", "restart")))};
+static const struct shape rewritten = {
+    .keys = KEYS(KEY("file", FORM, .is_needed = true), KEY("older", FORM, .is_needed = true))};
 static const struct shape whole = {
-    .keys = KEYS(KEY("program", TEXT, .is_list = true, .is_needed = true), ITEMS("if", test),
-                 KEY("ignore_case", CHOICE, .choices = LIST("true", "false")),
-                 KEY("comment", EXPRESSION, ), KEY("values", VALUES, ), ITEMS("checks", check),
-                 KEY("stop", MAPPING, .shape = &stop),
-                 KEY("restart", MAPPING, .shape = &restart, .is_needed = true),
-                 ITEMS("start", change), ITEMS("go_on", change), ITEMS("finished", test),
-                 ITEMS("own_limit", test), ITEMS("outputs", output), ITEMS("follow", test),
-                 ITEMS("shrinks", test), KEY("locks", FORM, ),
-                 KEY("switches", TEXT, .is_list = true), KEY("remade", MAPPING, .shape = &remade),
-                 KEY("language", CHOICE, .choices = LIST("lammps")),
-                 KEY("results", FORM, .is_list = true), KEY("tolerance", NUMBER, ))};
+    .keys = KEYS(
+        KEY("program", TEXT, .is_list = true, .is_needed = true), ITEMS("if", test),
+        KEY("ignore_case", CHOICE, .choices = LIST("true", "false")), KEY("comment", EXPRESSION, ),
+        KEY("values", VALUES, ), ITEMS("checks", check), KEY("stop", MAPPING, .shape = &stop),
+        KEY("restart", MAPPING, .shape = &restart, .is_needed = true), ITEMS("start", change),
+        ITEMS("go_on", change), ITEMS("finished", test), ITEMS("own_limit", test),
+        ITEMS("outputs", output), ITEMS("follow", test), ITEMS("shrinks", test),
+        KEY("locks", FORM, ), ITEMS("doubts", doubt), ITEMS("rewritten", rewritten),
+        KEY("switches", TEXT, .is_list = true), KEY("remade", MAPPING, .shape = &remade),
+        KEY("language", CHOICE, .choices = LIST("lammps")), KEY("results", FORM, .is_list = true),
+        KEY("tolerance", NUMBER, ))};
 
 struct reading {
     const char *path;

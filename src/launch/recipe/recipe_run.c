@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/doubt.h"
 #include "base/say.h"
 #include "launch/batch/batch.h"
 #include "launch/follow/event.h"
@@ -121,10 +122,36 @@ static void recall_decline(struct recipe_run *run, const char *path)
     free(text);
 }
 
+/* The user hears of these at the start, and the task's status tells of one that has come true. */
+static int tell_doubts(struct recipe_run *run, bool is_restart, struct error *error)
+{
+    char text[ERROR_TEXT_BYTES], path[PATH_MAX];
+    const json_t *doubts = json_object_get(run->use.recipe, "doubts");
+    for (size_t i = 0; i < json_array_size(doubts); i++) {
+        const json_t *doubt = json_array_get(doubts, i);
+        const char *after = event_text(doubt, "after"), *what = event_text(doubt, "text");
+        if (!recipe_use_applies(&run->use, doubt))
+            continue;
+        snprintf(text, sizeof text, "after a %s, %.500s%s", after, what,
+                 is_restart
+                     ? "\n"
+                     : ". The task then ends with status 1, unless it has " DOUBT_ACCEPTANCE);
+        if (!is_restart)
+            warn(run, text);
+        else if (recipe_run_is(run, "is_running") || strcmp(after, "failure") != 0)
+            return file_join(path, sizeof path, run->folder, "../" DOUBT_FILE, error) == ONWARD_OK
+                       ? file_replace(path, text, strlen(text), error)
+                       : error->code;
+    }
+    return ONWARD_OK;
+}
+
 static int begin_task(struct recipe_run *run, struct error *error)
 {
     evaluate(run); /* The check may have chosen another recipe. */
-    int code = file_make_directories(run->folder, error);
+    int code = tell_doubts(run, false, error);
+    if (code == ONWARD_OK)
+        code = file_make_directories(run->folder, error);
     if (code == ONWARD_OK)
         code = own_output_restore(run->folder, &run->owns_output, error);
     if (code == ONWARD_OK && batch_now())
@@ -306,6 +333,24 @@ static int shed_lock(const struct recipe_run *run, struct error *error)
                : ONWARD_OK;
 }
 
+/* The code moves the older version aside before it writes such a file, so that version is whole. */
+static int replace_rewritten(const struct recipe_run *run, struct error *error)
+{
+    char path[PATH_MAX], older[PATH_MAX], torn[PATH_MAX + 8];
+    const json_t *items = json_object_get(run->use.recipe, "rewritten");
+    for (size_t i = 0; recipe_run_is(run, "is_running") && i < json_array_size(items); i++) {
+        const json_t *item = json_array_get(items, i);
+        if (!recipe_use_path(&run->use, event_text(item, "file"), NULL, path) ||
+            !recipe_use_path(&run->use, event_text(item, "older"), NULL, older))
+            continue;
+        snprintf(torn, sizeof torn, "%s.torn", path);
+        if ((rename(path, torn) != 0 && errno != ENOENT) ||
+            (link(older, path) != 0 && errno != ENOENT))
+            return error_set_errno(error, ONWARD_ERR_IO, errno, "replacing %.500s", path);
+    }
+    return ONWARD_OK;
+}
+
 int recipe_run_prepare(struct recipe_run *run, struct recipe_start *start, struct error *error)
 {
     start->words = NULL;
@@ -332,6 +377,10 @@ int recipe_run_prepare(struct recipe_run *run, struct recipe_start *start, struc
         code = remove_stop_file(run, error);
     if (code == ONWARD_OK)
         code = shed_lock(run, error);
+    if (code == ONWARD_OK)
+        code = replace_rewritten(run, error);
+    if (code == ONWARD_OK && *run->restart.path)
+        code = tell_doubts(run, true, error);
     if (code == ONWARD_OK)
         code = recipe_change(&run->use, &run->restart, run->folder, start, error);
     if (code != ONWARD_OK)

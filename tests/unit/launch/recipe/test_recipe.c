@@ -181,6 +181,7 @@ static const char *const lines[][3] = {
     {"lmp -in in", MELT "jump SELF a\nrun 10\n", "in: expected `label a'"},
     {"lmp -in in", MELT "run 10\nvelocity all set 0 0 0\n", "lammps"},
     {"lmp -in in", MELT "fix 2 all deform 1 x erate 1\nrun 10\n", "lammps"},
+    {"lmp -in in", MELT "fix 2 all deform 1 xy erate 1 remap v\nrun 10\n", "other forces"},
     {"lmp -in in", MELT "include in\n", "fewer nested files"},
     {"lmp -in in", MELT "include missing\n", "in:5: `include missing'"},
     {"lmp -in in", MELT "run 10\nif \"$(temp) > 1\" then \"run 10\"\n", "in:6: `if "},
