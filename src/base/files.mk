@@ -36,6 +36,8 @@ libbase_la_SOURCES = \
 	src/base/stream_files.c \
 	src/base/stream_files.h \
 	src/base/job_step.h \
+	src/base/doubt.h \
+	src/base/rank_mark.h \
 	src/base/private_mode.h \
 	src/base/recipe_notes.h \
 	src/base/mounts.h \

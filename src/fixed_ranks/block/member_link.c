@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/keeper_call.h"
+#include "base/rank_mark.h"
 #include "preload/files/files.h"
 
 /* The launcher bounds the roll call, and ends the step if a member does not come. */
@@ -149,6 +150,15 @@ static int share_counter(struct member_link *link, struct error *error)
     return link->counter ? ONWARD_OK : error->code;
 }
 
+static void mark_training(bool is_training)
+{
+    char mark[PATH_MAX];
+    const char *folder = getenv(JOB_STEP_VARIABLE);
+    if (folder && rank_mark_path(mark, folder, getpid()) &&
+        (is_training ? symlink(".", mark) : unlink(mark)) != 0)
+        return; /* The step's shell is then not held after a failure. */
+}
+
 /* The rank sleeps at its keeper until the members listen, and looks in case that news is lost. */
 static int connect_member(struct member_link *link, const char *members, int rank,
                           struct error *error)
@@ -187,6 +197,8 @@ int member_link_open(struct member_link *link, int rank, int ranks, struct error
                         : error_set(error, ONWARD_ERR_LOST,
                                     "onward cannot be reached on this host: expected a container "
                                     "that shares the host's network");
+    if (link->socket >= 0)
+        mark_training(true);
     json_decref(answer);
     json_decref(plan);
     free(report);
@@ -219,5 +231,6 @@ bool member_link_hold(struct member_link *link, int64_t step)
 void member_link_close(struct member_link *link)
 {
     member_link_send(link, (struct wire_head){.kind = SCRIPT_ENDS}, NULL, 0);
+    mark_training(false);
     wire_close(&link->socket);
 }

@@ -193,6 +193,22 @@ static bool has_other_commands(const struct launch_hooks *hooks, const struct ru
                                  ONWARD_ERR_OTHER_TASK;
 }
 
+/* A result also depends on the files that no argument names, such as a config. Until the task is
+ * complete, a person's start takes their edits. */
+static bool has_outdated_result(const struct same_inputs *same, const struct rundir *rundir,
+                                struct inputs_verdict *verdict)
+{
+    char names[sizeof verdict->changes / 2];
+    struct run_completion completion;
+    bool is_complete = false;
+    rundir_read_completion(rundir, &completion, &is_complete, NULL);
+    if (verdict->is_changed || !is_complete || same->is_passed_over || same->keeps_first_versions ||
+        !first_programs_name_edits(rundir_path(rundir), names, sizeof names))
+        return false;
+    snprintf(verdict->changes, sizeof verdict->changes, "an edit of %s", names);
+    return verdict->is_changed = true;
+}
+
 int same_inputs_collect(struct same_inputs *same, const struct launch_options *options,
                         const char *base, struct task_record *record, bool *again,
                         struct error *error)
@@ -218,8 +234,8 @@ int same_inputs_collect(struct same_inputs *same, const struct launch_options *o
         return ONWARD_OK; /* The start meets the same obstacle, or makes a new task. */
     code = inputs_judge(same->inputs, rundir, false, &verdict, error);
     bool is_changed =
-        code == ONWARD_OK &&
-        (verdict.is_changed || (!*again && has_other_commands(&options->hooks, rundir)));
+        code == ONWARD_OK && (verdict.is_changed || has_outdated_result(same, rundir, &verdict) ||
+                              (!*again && has_other_commands(&options->hooks, rundir)));
     if (is_changed)
         code = inputs_start_afresh(
             rundir, verdict.is_changed ? verdict.changes : "it has other commands", error);
@@ -284,6 +300,8 @@ int same_inputs_admit(struct same_inputs *same, const struct rundir *rundir,
                         "--if-changed ", &verdict, error);
     if (code != ONWARD_OK || !is_complete)
         return code;
+    if (has_outdated_result(same, rundir, &verdict) && same->rule != INPUTS_GO_ON)
+        return inputs_refuse(rundir, &verdict, true, "--if-changed ", error);
     bool lacks_output = (verdict.lacks_output && !again) || lacks_result(rundir, record);
     if (lacks_output)
         say("task %s was complete, but a file that it wrote is missing: it writes that again",

@@ -48,7 +48,10 @@ static bool keep(struct keeping *keeping, const char *word, const char *real)
         stat(real, &status) != 0 || status.st_size > MOST_COPIED_BYTES - keeping->copied_bytes)
         return false;
     keeping->copied_bytes += status.st_size;
-    first_versions_keep(keeping->start->run, real, &status, true, 0);
+    char copy[PATH_MAX];
+    if (first_versions_keep(keeping->start->run, real, &status, true, 0) &&
+        first_versions_path(copy, keeping->start->run, "tree", real) && library_demote_rpath(copy))
+        first_versions_mark(keeping->start->run, FIRST_VERSIONS_RPATH);
     return first_versions_has_copy(keeping->start->run, real) &&
            fprintf(keeping->list, "%s\t%s\n", word, real) > 0;
 }
@@ -162,6 +165,11 @@ static int name_edits(const char *run, json_t *told, char *names, size_t names_b
     if (edits.count > MOST_NAMED)
         words_add(&edits.names, " and %d more", edits.count - MOST_NAMED);
     return edits.count;
+}
+
+bool first_programs_name_edits(const char *run, char *names, size_t names_bytes)
+{
+    return name_edits(run, NULL, names, names_bytes) > 0;
 }
 
 bool first_programs_look(const char *run, char *text, size_t text_bytes)

@@ -32,6 +32,9 @@ void first_programs_add(const char *run, const char *program);
  * the program uses libonward or Python's module. */
 void first_programs_preload(const char *program, bool has_setup);
 
+/* Returns whether any file differs from its first version. */
+bool first_programs_name_edits(const char *run, char *names, size_t names_bytes);
+
 /* Call this before each start and replacement but the first. Returns whether `text` has a line for
  * the user, which names the edits that are new. */
 bool first_programs_look(const char *run, char *text, size_t text_bytes);

@@ -20,25 +20,32 @@
 
 static const double list_limit_s = 10;
 
+/* Finds an ELF file's segment of that type, which then lies within the bytes. */
+static bool find_segment(const unsigned char *bytes, size_t size, uint32_t type, Elf64_Phdr *part)
+{
+    Elf64_Ehdr head;
+    if (size < sizeof head || memcmp(bytes, ELFMAG, SELFMAG) != 0 || bytes[EI_CLASS] != ELFCLASS64)
+        return false;
+    memcpy(&head, bytes, sizeof head);
+    for (unsigned i = 0; i < head.e_phnum; i++) {
+        uint64_t at = head.e_phoff + (uint64_t)i * sizeof *part;
+        if (at > size || size - at < sizeof *part)
+            return false;
+        memcpy(part, bytes + at, sizeof *part);
+        if (part->p_type == type)
+            return part->p_offset <= size && part->p_filesz <= size - part->p_offset;
+    }
+    return false;
+}
+
 /* Returns the path of an ELF file's dynamic linker, pointing into `bytes`, or NULL. */
 static const char *linker_of(const unsigned char *bytes, size_t size)
 {
-    Elf64_Ehdr head;
     Elf64_Phdr part;
-    if (size < sizeof head || memcmp(bytes, ELFMAG, SELFMAG) != 0 || bytes[EI_CLASS] != ELFCLASS64)
-        return NULL;
-    memcpy(&head, bytes, sizeof head);
-    for (unsigned i = 0; i < head.e_phnum; i++) {
-        uint64_t at = head.e_phoff + (uint64_t)i * sizeof part;
-        if (at > size || size - at < sizeof part)
-            return NULL;
-        memcpy(&part, bytes + at, sizeof part);
-        bool fits = part.p_offset <= size && part.p_filesz <= size - part.p_offset;
-        if (part.p_type == PT_INTERP && fits && part.p_filesz > 0 &&
-            bytes[part.p_offset + part.p_filesz - 1] == '\0')
-            return (const char *)bytes + part.p_offset;
-    }
-    return NULL;
+    return find_segment(bytes, size, PT_INTERP, &part) && part.p_filesz > 0 &&
+                   bytes[part.p_offset + part.p_filesz - 1] == '\0'
+               ? (const char *)bytes + part.p_offset
+               : NULL;
 }
 
 /* Returns the dynamic linker's list of the program's libraries, or "". A start asks several times.
@@ -114,6 +121,42 @@ void library_visit(const char *path, library_visitor *visit, void *context)
         visit(context, line, arrow + 4);
     }
     free(lines);
+}
+
+/* Returns the offset of the file's DT_RPATH, or 0. A DT_RUNPATH beside it has the say. */
+static off_t find_rpath(const char *path)
+{
+    size_t size = 0;
+    off_t found = 0;
+    Elf64_Phdr part;
+    Elf64_Dyn entry = {.d_tag = DT_NULL};
+    unsigned char *bytes = map_file(path, &size);
+    if (bytes == MAP_FAILED)
+        return 0;
+    bool is_dynamic = find_segment(bytes, size, PT_DYNAMIC, &part);
+    for (size_t at = 0;
+         is_dynamic && at + sizeof entry <= part.p_filesz && entry.d_tag != DT_RUNPATH;
+         at += sizeof entry) {
+        memcpy(&entry, bytes + part.p_offset + at, sizeof entry);
+        found = entry.d_tag == DT_RPATH ? (off_t)(part.p_offset + at) : found;
+    }
+    munmap(bytes, size);
+    return entry.d_tag == DT_RUNPATH ? 0 : found;
+}
+
+bool library_demote_rpath(const char *path)
+{
+    const Elf64_Sxword tag = DT_RUNPATH;
+    struct stat status;
+    off_t at = find_rpath(path);
+    int fd = at > 0 && stat(path, &status) == 0 && chmod(path, status.st_mode | S_IWUSR) == 0
+                 ? open(path, O_WRONLY | O_CLOEXEC)
+                 : -1;
+    if (fd < 0)
+        return false;
+    bool is_done = pwrite(fd, &tag, sizeof tag, at) == sizeof tag &&
+                   futimens(fd, (struct timespec[]){status.st_atim, status.st_mtim}) == 0;
+    return close(fd) == 0 && is_done;
 }
 
 bool library_is_users(const char *path)

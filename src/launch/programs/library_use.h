@@ -33,4 +33,8 @@ void library_visit(const char *path, library_visitor *visit, void *context);
 /* Returns true for a library that the user may rebuild. onward's own do not count. */
 bool library_is_users(const char *path);
 
+/* Turns the DT_RPATH of onward's own copy of a file into a DT_RUNPATH, which LD_LIBRARY_PATH
+ * outranks. The copy keeps its time. Returns whether it had one. */
+bool library_demote_rpath(const char *path);
+
 #endif

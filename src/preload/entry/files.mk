@@ -9,6 +9,7 @@ libonward_entry_la_SOURCES = \
 	src/preload/entry/apptainer_command.c \
 	src/preload/entry/batch_signals.c \
 	src/preload/entry/constructor.h \
+	src/preload/entry/failed_rank.c \
 	src/preload/entry/kept_preload.c \
 	src/preload/entry/python_command.c \
 	src/preload/entry/restart_notes.c \

@@ -76,8 +76,8 @@ static bool adopt(int fd, const char *path)
         fstat(fd, &status) != 0)
         return true;
     if (position && status.st_size < position->head.number)
-        files_warn(path, "was open in a library, and begins anew: %.200s/cut has the old file",
-                   files.own);
+        files_tell_loss(path, "was open in a library, and begins anew: the run directory has the "
+                              "old file in files/*/cut");
     bool is_done = (!path_exists(path) || undo_file(path, &lost)) && lost.count == 0 &&
                    follow_create(path) && path_copy(place, path);
     table_clear(&lost);
@@ -181,8 +181,8 @@ static void move_mapping(struct mapping *mapping)
         return;
     alias_apply_all(mapping->path);
     if (!mapping_move(mapping, mapping->path, true))
-        files_warn(mapping->path,
-                   "is mapped into memory, and what the program writes there is lost");
+        files_tell_loss(mapping->path,
+                        "is mapped into memory, and what the program writes there is lost");
 }
 
 static int move_directory(void)

@@ -24,6 +24,8 @@ libfiles_la_SOURCES = \
 	src/preload/files/files.h \
 	src/preload/files/first_inputs.c \
 	src/preload/files/first_inputs.h \
+	src/preload/files/first_listings.c \
+	src/preload/files/first_listings.h \
 	src/preload/files/first_versions.c \
 	src/preload/files/first_versions.h \
 	src/preload/files/follow.c \

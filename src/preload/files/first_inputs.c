@@ -103,6 +103,13 @@ bool first_inputs_are_shown(void)
     return inputs.is_on && (code_depth > 0 || (inputs.shows_code && is_in_setup()));
 }
 
+enum listing_use first_inputs_use_of_listings(void)
+{
+    if (!inputs.has_setup || !is_in_setup())
+        return LISTING_LIVE;
+    return inputs.shows_data ? LISTING_AS_AT_FIRST : files.rank == 0 ? LISTING_NOTED : LISTING_LIVE;
+}
+
 /* Python only asks for the time of a module whose bytecode it has. */
 bool first_inputs_may_be(const char *path, bool opens)
 {

@@ -10,6 +10,7 @@
 #ifndef FILES_FIRST_INPUTS_H
 #define FILES_FIRST_INPUTS_H
 
+#include "preload/files/first_listings.h"
 #include "preload/files/first_versions.h"
 
 /* Turns this on, once files.run is set. Without `has_setup`, only code counts. */
@@ -24,6 +25,7 @@ bool first_inputs_are_on(void);
 bool first_inputs_may_be(const char *path, bool opens);
 /* Returns whether a listing needs the files that are gone. */
 bool first_inputs_are_shown(void);
+enum listing_use first_inputs_use_of_listings(void);
 
 /* The caller of the rest holds the lock. Paths are canonical. */
 

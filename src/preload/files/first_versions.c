@@ -253,10 +253,12 @@ static bool find_changed(const char *run, const char *wanted, char *copy)
 {
     char *list = read_list(run, "programs"), *rest = list;
     bool is_found = false;
+    bool takes_any = wanted && first_versions_has_mark(run, FIRST_VERSIONS_RPATH) &&
+                     find_changed(run, NULL, copy);
     for (char *word, *path;
          !is_found && (word = strsep(&rest, "\t")) && (path = strsep(&rest, "\n"));)
         is_found = (!wanted || (*word && (!strcmp(wanted, word) || !strcmp(wanted, path)))) &&
-                   first_versions_compare(run, path, copy) == FIRST_KEPT;
+                   (first_versions_compare(run, path, copy) == FIRST_KEPT || takes_any);
     free(list);
     return is_found;
 }

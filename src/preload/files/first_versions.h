@@ -5,12 +5,13 @@
  *
  * - tree/PATH: a copy with the file's time; for a large file a link with its checksum.
  * - live/HASH: a mark that the task writes that path, or is steered by it.
+ * - listed/HASH: see first_listings.h.
  * - changed/PATH: a link to the copy of a changed shell script or program, for libonward-entry.
  * - lib/NAME: a link to the copy of a program's library.
  * - programs: the word and the path of each program that may run from its copy.
  * - nodes: the nodes of the task's jobs, each followed by a comma.
  * - job: a link to the ID of the task's newest job.
- * - begun, restarted, trained, checked: the marks below.
+ * - begun, restarted, trained, checked, rpath: the marks below.
  *
  * The launcher keeps the programs (launch/programs/first_programs.h), and each process what it
  * reads (first_inputs.h). Paths are canonical. Nothing here depends on the rest of the library, so
@@ -28,6 +29,9 @@
 #define FIRST_VERSIONS_TRAINED "trained"
 /* A start has found no newer outputs of another run, or the person has accepted them. */
 #define FIRST_VERSIONS_CHECKED "checked"
+/* A program or library names its libraries by a DT_RPATH, which its copy lacks. So after any
+ * change, all run from their copies. */
+#define FIRST_VERSIONS_RPATH "rpath"
 
 enum first_version {
     FIRST_UNKNOWN, /* or live */

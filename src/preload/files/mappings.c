@@ -95,7 +95,8 @@ static void share_again(struct mapping *mapping)
                                 ? table_find(&made_private, key)
                                 : NULL;
     if (row && !mapping_move(mapping, row->value, true))
-        files_warn(row->value, "is mapped into memory, and what the program writes there is lost");
+        files_tell_loss(row->value,
+                        "is mapped into memory, and what the program writes there is lost");
 }
 
 void mappings_share_again(void)

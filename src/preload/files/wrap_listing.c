@@ -1,7 +1,7 @@
 /* wrap_listing.c - wrappers of the functions that list a directory. Until a restoring start
  * arrives, a listing has the real names that show through, those of the scratch tree, and the
  * originals that the task has removed. A setup also finds the first versions of files that are
- * gone. */
+ * gone, and no names that have come since the first setup. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -23,6 +23,7 @@ struct listing {
     DIR *scratch[LAYERS]; /* Each may be NULL. */
     DIR *first;           /* the folder of first versions, or NULL */
     bool is_of_scratch;   /* No real directory shows, so `real` only gives the dots. */
+    struct first_listing as_at_first;
     const struct row *original;
     bool has_originals;
     struct dirent entry; /* of an original */
@@ -41,7 +42,8 @@ static DIR *begin_listing(DIR *real)
     char path[PATH_MAX], place[PATH_MAX];
     bool is_repeated = call_is_watched() && files.progress->phase >= FILES_REPEATED_SETUP,
          shows_first = first_inputs_are_on() && first_inputs_are_shown();
-    if (!real || !(is_repeated || shows_first))
+    enum listing_use use = first_inputs_are_on() ? first_inputs_use_of_listings() : LISTING_LIVE;
+    if (!real || !(is_repeated || shows_first || use != LISTING_LIVE))
         return real;
     call_lock();
     struct listing *listing = NULL;
@@ -49,10 +51,11 @@ static DIR *begin_listing(DIR *real)
     bool is_of_scratch = is_named && scratch_waypoint() > 0 && scratch_to_path(path);
     shows_first = shows_first && is_named && first_versions_path(place, files.run, "tree", path) &&
                   path_exists(place);
-    if (is_named && (is_repeated || shows_first) && files_follow(path) &&
+    if (is_named && (is_repeated || shows_first || use != LISTING_LIVE) && files_follow(path) &&
         (listing = calloc(1, sizeof *listing))) {
+        first_listing_begin(&listing->as_at_first, is_of_scratch ? LISTING_LIVE : use, path);
         listing->first = shows_first ? opendir(place) : NULL;
-        listing->has_originals = true;
+        listing->has_originals = is_repeated;
         listing->real = real;
         listing->is_of_scratch = is_of_scratch;
         for (int i = 0; is_repeated && i < (scratch_waypoint() > 0 ? LAYERS : 1); i++)
@@ -112,7 +115,8 @@ static struct dirent *read_listing(struct listing *listing)
 {
     struct dirent *entry;
     while ((entry = readdir(listing->real)))
-        if (!files_are_repeated() || is_listed(listing, entry->d_name, listing->real))
+        if ((!files_are_repeated() || is_listed(listing, entry->d_name, listing->real)) &&
+            first_listing_shows(&listing->as_at_first, listing->real, entry->d_name))
             return entry;
     while (listing->first && (entry = readdir(listing->first)))
         if (is_gone(listing, entry->d_name))
@@ -156,7 +160,7 @@ WRAPPER(void, rewinddir, DIR *real)
         rewinddir(listing->first);
     if (listing) {
         listing->original = NULL;
-        listing->has_originals = true;
+        listing->has_originals = files_are_repeated();
     }
     files_unlock();
 }
@@ -177,6 +181,8 @@ WRAPPER(int, closedir, DIR *real)
             closedir(listing->scratch[i]);
     if (listing && listing->first)
         closedir(listing->first);
+    if (listing)
+        first_listing_end(&listing->as_at_first, *listing->path ? listing->path : "/");
     free(listing);
     files_unlock();
     return NEXT(closedir)(real);

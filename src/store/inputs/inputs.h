@@ -82,6 +82,9 @@ int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_ed
 int inputs_admit(struct inputs *inputs, const struct rundir *rundir, enum inputs_rule rule,
                  bool is_finished, const char *option, struct inputs_verdict *verdict,
                  struct error *error);
+/* Gives the error with which inputs_admit refuses a verdict. */
+int inputs_refuse(const struct rundir *rundir, const struct inputs_verdict *verdict,
+                  bool is_finished, const char *option, struct error *error);
 
 /* Removes the task that the caller owns, and tells the user why. Only rundir_close may follow. */
 int inputs_start_afresh(struct rundir *rundir, const char *changes, struct error *error);

@@ -344,6 +344,16 @@ int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_ed
     return ONWARD_OK;
 }
 
+int inputs_refuse(const struct rundir *rundir, const struct inputs_verdict *verdict,
+                  bool is_finished, const char *option, struct error *error)
+{
+    return error_set(error, ONWARD_ERR_OTHER_TASK,
+                     "task %s was %s with other inputs: %s. Expected the same inputs, another "
+                     "task ID, %safresh (removes the stored state), or %sgo-on (keeps it)",
+                     strrchr(rundir_path(rundir), '/') + 1, is_finished ? "completed" : "started",
+                     verdict->changes, option, option);
+}
+
 int inputs_admit(struct inputs *inputs, const struct rundir *rundir, enum inputs_rule rule,
                  bool is_finished, const char *option, struct inputs_verdict *verdict,
                  struct error *error)
@@ -353,11 +363,7 @@ int inputs_admit(struct inputs *inputs, const struct rundir *rundir, enum inputs
     if (code != ONWARD_OK)
         return code;
     if (verdict->is_changed && rule != INPUTS_GO_ON)
-        return error_set(error, ONWARD_ERR_OTHER_TASK,
-                         "task %s was %s with other inputs: %s. Expected the same inputs, another "
-                         "task ID, %safresh (removes the stored state), or %sgo-on (keeps it)",
-                         task, is_finished ? "completed" : "started", verdict->changes, option,
-                         option);
+        return inputs_refuse(rundir, verdict, is_finished, option, error);
     if (verdict->is_changed)
         say("task %s goes on with other inputs: %s", task, verdict->changes);
     if (*verdict->remarks)
