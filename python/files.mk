@@ -55,17 +55,24 @@ python_files = \
 	python/onward/_script/check/fingerprints.py \
 	python/onward/_script/check/journal.py \
 	python/onward/_script/check/judge.py \
+	python/onward/_script/check/outline.py \
 	python/onward/_script/check/written.py \
+	python/onward/_script/children/__init__.py \
+	python/onward/_script/children/line.py \
+	python/onward/_script/children/state.py \
 	python/onward/_script/clocks.py \
 	python/onward/_script/control_flow.py \
 	python/onward/_script/data/__init__.py \
 	python/onward/_script/data/generators.py \
 	python/onward/_script/data/iterators.py \
 	python/onward/_script/data/loaders.py \
+	python/onward/_script/data/packing.py \
 	python/onward/_script/data/records.py \
 	python/onward/_script/data/teams.py \
 	python/onward/_script/data/threads.py \
 	python/onward/_script/data/worker.py \
+	python/onward/_script/doubts.py \
+	python/onward/_script/edits.py \
 	python/onward/_script/entry.py \
 	python/onward/_script/errors.py \
 	python/onward/_script/export.py \
@@ -172,6 +179,7 @@ python_files = \
 	python/onward/_variables/arrays.py \
 	python/onward/_variables/baseline.py \
 	python/onward/_variables/capture.py \
+	python/onward/_variables/children.py \
 	python/onward/_variables/choices.py \
 	python/onward/_variables/compiled.py \
 	python/onward/_variables/concurrency.py \

@@ -26,6 +26,9 @@ enum beat_place {
     BEAT_FINAL   /* in the program, at its final work */
 };
 
+/* The ranks that wait for a stuck one give up within this time of each other. */
+enum { BEAT_TIMEOUT_SPREAD_S = 8 };
+
 /* The state that is lost with a worker whose program keeps it itself. */
 enum beat_holding { BEAT_HOLDS_NOTHING, BEAT_HOLDS_STATE, BEAT_HOLDS_SHARD };
 

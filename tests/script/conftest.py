@@ -147,7 +147,7 @@ class Task:
     def _serve(self, connection, memory, saves, stop):
         outcome = types.SimpleNamespace(steps=[], warnings=[], unsaved=[], difference=None, restart=None,
                                         is_proof=False, failure=None, is_verified=False,
-                                        lacks_witness=False)
+                                        lacks_witness=False, is_refused=False)
         for data in iter(lambda: connection.recv(4096), b""):
             (kind, code, step, _, _), text = HEAD.unpack_from(data), data[HEAD.size:].decode(errors="replace")
             if kind == member.STEP:
@@ -177,7 +177,8 @@ class Task:
                 outcome.unsaved += [text] * code
             elif kind in (member.DIFFERS, member.RESTART):
                 setattr(outcome, "difference" if kind == member.DIFFERS else "restart", text)
-                outcome.is_proof = kind == member.DIFFERS and not code
+                outcome.is_proof = (kind, code) == (member.DIFFERS, member.PROOF)
+                outcome.is_refused = (kind, code) == (member.DIFFERS, member.REFUSAL)
                 break
         return outcome
 

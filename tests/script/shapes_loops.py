@@ -706,7 +706,7 @@ def saves_in_the_background():
 
 def busy_thread():
     def beat():
-        while True:
+        for _ in itertools.count():
             time.sleep(0.01)
 
     threading.Thread(target=beat, name="heart", daemon=True).start()
@@ -738,6 +738,39 @@ def clock_of_libraries():
             with open(f"{name}.log", "a") as file:
                 print(loss, file=file)
     return [open(each).read() for each in glob.glob("*.log")]
+
+
+def cycle_behind_a_wrapper():
+    """No record sees the cycle, which serves all epochs."""
+    def wrapped(items):
+        yield from items
+
+    model, optimizer = begin()
+    labelled = itertools.cycle(DataLoader(Items(28), 4, shuffle=True))
+    for _ in range(4):
+        for x, y in wrapped(itertools.islice(zip(labelled, DataLoader(Items(80), 4, shuffle=True)), 9)):
+            update(model, optimizer, x + y)
+    return model
+
+
+class Found(Exception):
+    pass
+
+
+def search_ends_by_exception():
+    """As Lightning's lr_find does. The lines behind the search's loop never run."""
+    model, optimizer = begin()
+    try:
+        for step in range(STEPS):
+            loss = update(model, optimizer, torch.randn(4, 4))
+            if step == 7:
+                raise Found(loss)
+        raise AssertionError("the search has found nothing")
+    except Found as found:
+        optimizer = torch.optim.SGD(model.parameters(), found.args[0] / 100)
+    for _ in range(STEPS - 8):
+        update(model, optimizer, torch.randn(4, 4))
+    return model
 
 
 if __name__ == "__main__":

@@ -651,10 +651,10 @@ def edited_constant():
 
 def uncopyable():
     model, optimizer = begin()
+    server, shared = subprocess.Popen(["sleep", "60"], stdout=subprocess.PIPE), mmap.mmap(-1, 8)
     envs = [multiprocessing.get_context("fork").Process(target=threading.Event().wait, args=(60,),
                                                         daemon=True)]
     envs[0].start()
-    server = subprocess.Popen(["sleep", "60"])
     board, unused = numpy.frombuffer(mmap.mmap(-1, 1 << 27)), mmap.mmap(-1, 8)
     draw, parser = (index for _ in range(2) for index in itertools.count()).__next__, None
     stack = contextlib.ExitStack()
@@ -665,7 +665,7 @@ def uncopyable():
             parser = {"late": __import__("argparse").ArgumentParser()}
             stack.enter_context(contextlib.contextmanager(lambda: (yield))())
     envs[0].kill(), server.kill()
-    return len(unused), bool(parser)
+    return len(unused), len(shared), bool(parser), bool(stack)
 
 
 if __name__ == "__main__":

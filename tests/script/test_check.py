@@ -25,6 +25,8 @@ def test_unknown_loss_is_not_compared(task):
 def test_script_is_held_to_its_own_first_step(task, shape, lost):
     made = task(f"shapes_check.{shape}")
     made.start()
+    if shape == "unseeded_data":  # Other data would be refused, if they came twice.
+        assert "whether it varies by itself" in made.start(10, never).restart
     again = made.start(10, never)
     assert (again.difference, again.status, again.is_verified) == (None, 0, True)
     assert [lost in each for each in again.warnings] == [True]

@@ -71,7 +71,8 @@ def test_background_checkpoints_are_hidden_from_the_setup(task):
         (folder / "out").mkdir()
     expected = made.run_plain()["value"]
     made.start(KILL="10")
-    assert made.start(5).result["value"] == expected, made.text("work.err")
+    again = made.start(5, facts={"is_unchecked": True})  # No copy can tell that the saver has no state.
+    assert again.result["value"] == expected, made.text("work.err")
 
 
 def test_earlier_starts_leave_originals(task):
@@ -128,7 +129,7 @@ def test_lost_temporary_files_are_named(task, tmp_path):
 
 
 def test_unfinished_files_are_named(task):
-    warnings = "\n".join(task("shapes_files.unfinished").start().warnings)
+    warnings = "\n".join(task("shapes_files.unfinished").start(facts={"is_unchecked": True}).warnings)
     assert "by-thread: is being written by another thread" in warnings
     assert "by-child: is being written by another process" in warnings
 

@@ -47,6 +47,7 @@ SAMPLES = {
     "It measures": of("psutil", lambda module: module.Process()),
     "It profiles": lambda: torch.profiler.record_function("step"),
     "It is a connection": socket.socket,
+    "It only has the options": of("fsspec", lambda module: module.filesystem("file")),
     "It belongs to a call": lambda: contextlib.contextmanager(lambda: (yield))(),
     "It has done its work": argparse.ArgumentParser,
 }

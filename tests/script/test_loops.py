@@ -15,7 +15,8 @@ SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_fo
     expression_for_three_epochs expressions_share_a_generator zip_of_endless_loaders
     zip_of_endless_workers lasting_workers_and_late_optimizer logger_for_a_while
     lasting_workers_in_a_generator generator_labels_with_untrained_models
-    generator_delegates_its_epochs lasting_workers_after_a_look""".split()
+    generator_delegates_its_epochs lasting_workers_after_a_look cycle_behind_a_wrapper
+    search_ends_by_exception""".split()
 
 
 @pytest.mark.parametrize("shape", SHAPES)

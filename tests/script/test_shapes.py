@@ -136,12 +136,15 @@ def test_script_without_seed(task):
 def test_hidden_state_is_named_and_found_out(task):
     made, _, first = begun(task, "hidden_state")
     assert len(first.warnings) == 1 and "digest changes, and onward cannot copy" in first.warnings[0]
+    assert made.start(20).is_refused
+    made.snapshots[20] = made.snapshots[20].replace(b'"lacks":', b'"_____":')  # as an earlier release saved it
     assert "does not repeat step 21: its loss" in made.start(20).difference
 
 
 def test_object_that_cannot_be_made_is_named(task):
     made, _, _ = begun(task, "late_handle")
-    assert ["has a __main__.Handle" in each for each in made.start(20).warnings] == [True]
+    again = made.start(20)
+    assert again.is_refused and "has a __main__.Handle" in again.difference
 
 
 def test_keep_and_ignore(task):

@@ -9,11 +9,8 @@ def test_comes_back(task, shape):
     comes_back(task, f"shapes_transforms.{shape}")
 
 
-def test_function_that_outlives_its_transform_is_named(task):
-    made, expected, first = begun(task, "shapes_transforms.pulled_back")
-    assert [each.startswith("pull_back changes") for each in first.warnings] == [True]
-    again = made.start(10)
-    assert (again.difference, again.result.get("value")) == (None, expected["value"]), made.text("work.err")
+def test_function_that_outlives_its_transform_is_never_read_again(task):
+    comes_back(task, "shapes_transforms.pulled_back")
 
 
 def test_inner_loop_of_a_transform_has_no_steps(task):

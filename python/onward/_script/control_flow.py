@@ -5,13 +5,19 @@ the function's end, and they jump back from there. So this file uses only which 
 """
 import collections
 import dis
+import functools
 import re
 import types
 from typing import Dict, Iterable, List, Optional, Set, Tuple
 
+from .._variables.functions import global_names
+
 _JUMPS = frozenset((*dis.hasjrel, *dis.hasjabs))
 _NEVER_FALLS_THROUGH = re.compile(r"RETURN_(VALUE|CONST)|RAISE_VARARGS|RERAISE"
                                   r"|JUMP_(FORWARD|BACKWARD|ABSOLUTE)")
+_ACCESS = re.compile(r"(LOAD|STORE)_(FAST|NAME)")
+_COUNTING = ("enumerate", "zip", "islice")
+_PEEKING = ("locals", "vars", "globals", "eval", "exec")
 
 Edges = Dict[int, List[int]]
 
@@ -40,8 +46,11 @@ class ControlFlow:
 
     def __init__(self, code: types.CodeType) -> None:
         bytecode = dis.Bytecode(code)
-        instructions = list(bytecode)
+        instructions, self._names = list(bytecode), set(code.co_names)
         self._offsets = [each.offset for each in instructions]
+        self._accesses = {each.offset: list(zip(re.findall("LOAD|STORE", each.opname),
+                                                each.argval if type(each.argval) is tuple else [each.argval]))
+                          for each in instructions if _ACCESS.match(each.opname)}
         self._successors: Edges = collections.defaultdict(list)
         self._predecessors: Edges = collections.defaultdict(list)
         self._entrances: Dict[int, int] = {}  # for the top of each `for`, the instruction before the loop
@@ -81,3 +90,32 @@ class ControlFlow:
         offset = self._find_instruction(f_lasti)
         tops = self._find_cycles(offset).intersection(self._entrances) - {offset}
         return sum(offset in self._find_cycles(top, self._entrances[top]) for top in tops)
+
+    def hides_position(self, f_lasti: int) -> bool:
+        """Whether an iterator that no variable holds may have counted. `for x in iter(call, None)` has not."""
+        is_at_top = self._find_instruction(f_lasti) in self._entrances
+        return self.count_for_loops(f_lasti) > 0 or is_at_top and not self._names.isdisjoint(_COUNTING)
+
+    def list_live(self, f_lasti: int) -> Dict[str, bool]:
+        """Returns the variables whose present values may still be read, and whether a loop assigns them."""
+        start, live = self._find_instruction(f_lasti), {}
+        stored = {name for offset in self._find_cycles(start) for how, name in self._accesses.get(offset, ())
+                  if how == "STORE"}
+        for name in {name for accesses in self._accesses.values() for _, name in accesses}:
+            firsts = {offset: how for offset, accesses in self._accesses.items()
+                      for how, each in accesses[::-1] if each == name}
+            edges = collections.defaultdict(list, {offset: following for offset, following
+                                                   in self._successors.items() if offset not in firsts})
+            if any(firsts.get(each) == "LOAD" for each in _reach(edges, start, None)):
+                live[name] = name in stored
+        return live
+
+
+@functools.lru_cache(256)
+def is_dead(code: types.CodeType, f_lasti: int, variable: str) -> bool:
+    """Whether a running function or module will assign its variable before anything reads it."""
+    is_local = variable in code.co_varnames and variable not in code.co_cellvars
+    is_of_module = code.co_name == "<module>" and not any(
+        variable in global_names(each) for each in code.co_consts if type(each) is types.CodeType)
+    return (is_local or is_of_module) and global_names(code).isdisjoint(_PEEKING) \
+        and variable not in ControlFlow(code).list_live(f_lasti)

@@ -14,9 +14,10 @@ from .._runtime import failure, first_versions
 from .._variables import ownership
 from .files import libfiles
 
-_OF_DEVICE = -1  # SCRIPT_OF_DEVICE in src/fixed_ranks/member/protocol.h
+_OF_DEVICE, _OF_PEER = -1, -2  # as in src/fixed_ranks/member/protocol.h
 _SIGNS_OF_COLLECTIVE = re.compile(r"(?<![\w/-])NCCL(?![\w/-])")  # of a sick peer, and no path
 _SIGNS_OF_FULL_GPU = re.compile(r"(CUDA|HIP|XPU|MPS backend)( error:)? out of memory")
+_SIGNS_OF_TIMEOUT = re.compile(r"Timed out waiting \d+ms for|collective operation timeout")
 _MOST_CAUSES = 16
 
 
@@ -57,11 +58,13 @@ def _may_be_of_host(error: BaseException) -> bool:
 
 
 def cause(error: Optional[BaseException]) -> int:
-    """Returns the errno behind the exception, _OF_DEVICE, or 0.
+    """Returns the errno behind the exception, _OF_DEVICE, _OF_PEER, or 0.
 
     torch.save reports a full disk without its errno, which only the followed calls have seen.
     """
     with contextlib.suppress(Exception):  # The script's exception may have any __str__.
+        if error and _SIGNS_OF_TIMEOUT.search(str(error)):
+            return _OF_PEER
         if error and _may_be_of_host(error):
             return _OF_DEVICE
         for each in _chain(error):

@@ -178,6 +178,8 @@ class StepMember(member.Member):
         # Only mpirun may have started again since, which is no start of this script.
         self.facts["start"] = process.plan["number"]
         if self.is_connected:
+            with files.suspended():
+                step_ranks.mark_training(True)
             self._end_on_exit()
             if process.is_spawned:
                 self._show_error_on_exit()
@@ -239,7 +241,15 @@ class StepMember(member.Member):
         self._exit_status = exit_status
         if exit_status == 0:
             self.send(member.ENDS)
+            with files.suspended():
+                step_ranks.mark_training(False)
             self.close()
+
+    def exit(self, exit_status: int) -> NoReturn:
+        """The step's end would reach the launcher before the member's report, which has the cause."""
+        if self.is_connected:
+            self.await_end(_KILL_S)
+        os._exit(exit_status)
 
     def _exit(self) -> None:
         """Runs last. A rank that has failed waits for its end, or a shell would run its next command."""

@@ -20,6 +20,7 @@ WELCOME, GO, SAVE, WITNESS = 1, 2, 3, 4
 ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED, ENDS = range(16, 27)
 WEIGHTS = 28
 IN_NEW_STEP, IN_REPEATED_SETUP, IN_RESTORE, ON_PURPOSE = range(4)  # where a script fails
+PROOF, SUSPICION, REFUSAL = range(3)  # what a difference is
 RUNS_AHEAD, CAN_SAVE, CANNOT_SAVE = range(3)
 SAVED_NOTHING, SAVED_STATE, SAVED_TABLE, FOUND_NO_ROOM = range(4)
 _TEXT_BYTES = 960
@@ -121,7 +122,11 @@ class Member:
     def fail_restore(self, text: str) -> NoReturn:
         """Ends this start after an error in onward's own code, which the script must not catch."""
         self.say(FAILS, re.sub(r" at 0x\w+", "", text), IN_RESTORE, 1)
-        os._exit(1)
+        self.exit(1)
+
+    def exit(self, exit_status: int) -> NoReturn:
+        """Ends the process after FAILS, without the script's handlers."""
+        os._exit(exit_status)
 
     def _await_answer(self, step: int, limit_s: float) -> Optional[Tuple[int, bool]]:
         end_s = time.monotonic() + limit_s

@@ -47,6 +47,13 @@ def switch(on: bool) -> None:
     _main_thread = threading.get_ident() if on else None
 
 
+def _is_signal(error: Any) -> bool:
+    """Scripts and trainers end a training by exceptions of their own. Python and PyTorch raise failures."""
+    package = str(type(error).__module__).partition(".")[0]
+    return isinstance(error, StopIteration) or isinstance(error, Exception) \
+        and package not in ("builtins", "torch") and not isinstance(error, (OSError, RuntimeError))
+
+
 class Jump(BaseException):
     """Leaves the body of a loop in a new start."""
 
@@ -61,6 +68,7 @@ class Loop:
     head_copy: Any = None  # the weights that this turn has used before its first step
     handed: Any = None  # yields.py: the items that a generator's loop has given to code of C
     delegating_ids: Tuple[int, ...] = ()  # of the frames that pass its items on with `yield from`
+    raised: Optional[Exception] = None  # the signal that has ended the loop
     first_step_turn: Optional[int] = None
     has_gradient = has_inner_steps = is_doubted = False
     turn = -1
@@ -81,9 +89,13 @@ class Loop:
     def __enter__(self) -> "Loop":
         return self
 
-    def __exit__(self, error: Any, *_: Any) -> None:
+    def __exit__(self, _kind: Any, error: Any, _trace: Any) -> None:
+        """A new start leaves a finished training as the first start did, since other code may follow."""
         with guard.SAVING:
             self.place.leave(self, error)
+        raised, self.raised = self.raised, None
+        if raised is not None and error is None:
+            raise raised
 
 
 class Place:
@@ -270,7 +282,8 @@ class Place:
         try:
             if self.end_head and loop.has_inner_steps:
                 self.end_head()
-            if error is None and is_on() and (loop.first_step_turn is not None or loop.goal):
+            loop.raised = error if _is_signal(error) and not loop.goal else None
+            if error is loop.raised and is_on() and (loop.first_step_turn is not None or loop.goal):
                 self._end_training(loop, self.stack[-2])
         finally:
             self.stack.pop()

@@ -39,7 +39,7 @@ class Restorer:
     def _finding_way(self) -> Iterator[None]:
         try:
             yield
-        except Mismatch as error:
+        except (Mismatch, ChildProcessError) as error:
             self.lose_way(str(error))
         except Exception as error:
             self._start.output.unmute()
@@ -102,8 +102,8 @@ class Restorer:
                 else:
                     restore.load_memory(path, data)
             for kind in sorted(restore.unmade):
-                self._start.warn(f"the saved state has a {kind}, and onward cannot make one: the script goes "
-                                 "on without it. onward.keep() in the script saves it by calls")
+                self._start.doubts.refuse(f"the saved state has a {kind}, and onward cannot make one. "
+                                          "onward.keep() in the script saves it by calls")
         for text in files.warnings():
             self._start.name_unsaved(text)
         self._iterators.loaders.stand_ins, self._held = None, None

@@ -10,6 +10,7 @@ from typing import Any, Dict, Iterator, List, Optional, Set
 import torch
 
 from .._variables import memory
+from .._variables.concurrency import is_at_work
 from .._variables.sight import undisturbed
 from . import files, guard, heads, member, model, notes, omissions, rewriting
 from .data.threads import Threads
@@ -26,6 +27,7 @@ _FREE_S, _FREE_FOR_TRIALS_S = 1.0, 30.0  # for light copies, on top of their sha
 _MOST_UNSAVED_TURNS, _MOST_UNSAVED_STEPS = 30, 16  # A turn without its copy may last as so many long ones.
 _MOST_WHOLE_EXITS = 4
 _WAYPOINTS_OF_STEP = 1024
+_JOB_S = 900.0  # A copy that lacks a running job does not displace a whole one for so long.
 
 
 class Saver:
@@ -41,6 +43,12 @@ class Saver:
         self._long_turn_note = os.path.join(start.run, "script", "long_turn")
         self._long_turn_step: int = notes.read(self._long_turn_note) or 0
         self._noted_s = -1.0
+        self._jobs: List[Any] = []  # for whose sake the last copy was left out
+        self._whole_s = time.monotonic()  # of the newest copy that lacked nothing
+
+    def awaits_job(self) -> bool:
+        self._jobs = list(filter(is_at_work, self._jobs)) if time.monotonic() < self._whole_s + _JOB_S else []
+        return bool(self._jobs)
 
     @contextlib.contextmanager
     def _copying_top(self, loop: Loop) -> Iterator[None]:
@@ -165,8 +173,13 @@ class Saver:
             return member.SAVED_NOTHING
         with guard.COPY, undisturbed():
             copy, capture = self._state.copy(self._place.stack[-1], False)
-            if capture.is_untimely:
+            jobs = [each.job for each in capture.uncopyable.values() if each.has_state]
+            self._jobs = jobs if None not in jobs and not self._start.doubts.are_accepted else []
+            if capture.is_untimely or self._jobs and time.monotonic() < self._whole_s + _JOB_S:
                 return member.SAVED_NOTHING
+            lacks = self._start.doubts.list_lacks(
+                [*omissions.describe(capture, True), *self._describe_running(running)])
+            self._whole_s = self._whole_s if lacks else time.monotonic()
             weights = list(self._updates.weights())
             models = model.index(capture, set(map(id, weights)))
             self._start.member.send(member.WEIGHTS, data=model.mark_weights(capture, weights))
@@ -178,7 +191,7 @@ class Saver:
             blobs = list(copy.blobs)
             manifest = {"format": FORMAT, "state": copy.tree, "place": _pack(self._place.describe(), blobs),
                         "chance": self._start.chance.record, "learned": sorted(rewriting.learned),
-                        **models, **checks,
+                        **models, **checks, "lacks": lacks,
                         "given_up": [name for name, each in guard.parts.items() if each.has_failed]}
             head = json.dumps(manifest, separators=(",", ":"), check_circular=False).encode()
             texts = head, files.note(step, self._list_waypoints())
@@ -190,7 +203,7 @@ class Saver:
                     raise
                 return member.FOUND_NO_ROOM
             self._saving_ns = time.monotonic_ns() - begin_ns - self._transfer.once_ns
-            for text in (*omissions.describe(capture), *self._describe_running(running), *files.warnings()):
+            for text in (*omissions.describe(capture, False), *files.warnings()):
                 self._start.name_unsaved(text)
         if self._saving_ns is None:
             return member.SAVED_NOTHING
@@ -201,11 +214,10 @@ class Saver:
     def _describe_running(self, threads: List[str]) -> List[str]:
         generators = [f"the generator with the loop {loop.site} trains by turns with another loop"
                       for loop in self._place.suspended if loop.first_step_turn is not None]
-        return [*(f"{each} keeps running beside the training, and onward cannot copy where it is: after a "
-                  "restart it is as the script's setup leaves it. A thread comes back if it only fills a "
-                  "queue.Queue for the loop, or waits on one" for each in threads),
-                *(f"{each}, and onward cannot copy where it is: a restart would miss that. Move its "
-                  "variables into an object" for each in generators)]
+        return [*(f"{each} keeps running beside the training, and onward cannot copy where it is. A thread "
+                  "comes back if it only fills a queue.Queue for the loop, or waits on one" for each in threads),
+                *(f"{each}, and onward cannot copy where it is. Move its variables into an object"
+                  for each in generators)]
 
     def finish(self) -> None:
         if self._saving_ns is not None:

@@ -14,6 +14,8 @@ from .._variables import choices
 from . import files, guard, member, notes, place, preload, rewriting
 from .chance import Chance
 from .check import drill_clock
+from .children import line
+from .doubts import Doubts
 from .output import Output, flush
 from .signals import Signals
 from .snapshot import Snapshot
@@ -46,6 +48,7 @@ class Start:
     outermost_frame: Any = None  # of onward, right above the script
     manifest: Any = None  # of the saved state, until that is loaded
     training: Any = None
+    edition = 0  # differs after each start that a person has begun
 
     def __init__(self, own_member: member.Member, run: str) -> None:
         self.member, self.run, facts = own_member, run, own_member.facts
@@ -55,9 +58,10 @@ class Start:
                              [self.own_file("stdout"), self.own_file("stderr")])
         self._process = os.getpid()
         self._said: Set[str] = set()
-        self.snapshot = Snapshot()
+        self.snapshot, self.doubts = Snapshot(), Doubts(self)
         self.manifest, record = self.snapshot.read(self.member.part_offset, self.member.part_descriptors) \
             if self.member.restored_step > 0 else (None, None)
+        self.doubts.admit(self.manifest or {})
         self.place = place.Place(self.show_life, self.manifest and self.manifest["place"])
         self.signals = Signals()
         guard.listen(self._give_up_part)
@@ -69,6 +73,8 @@ class Start:
     def _hook_script(self, record: Any) -> None:
         run, facts = self.run, self.member.facts
         os.makedirs(os.path.join(run, "script"), 0o700, exist_ok=True)
+        with contextlib.suppress(OSError):
+            self.edition = os.lstat(os.path.join(run, "first-versions", "begun")).st_mtime_ns
         rewriting.learned.update(rewriting.read_learned(run), (self.manifest or {}).get("learned", ()))
         self.imports = preload.Recorder()
         self.trackers = Trackers(self.own_file("trackers"))
@@ -95,8 +101,7 @@ class Start:
                 raise
             # The launcher waits for room, as after the script's own write to a full disk.
             self.member.say(member.FAILS, str(error.strerror), member.IN_REPEATED_SETUP, 1, errno.ENOSPC)
-            self.member.end(1)
-            os._exit(1)
+            self.member.exit(1)
         if self.manifest:
             self.signals.begin()
             self.output.mute()
@@ -107,13 +112,13 @@ class Start:
                               __onward_yields__=Yields(self.place, self.give_up))
         os.register_at_fork(after_in_child=self._leave_child)
         place.switch(True)
+        guard.SAVING.after_import("multiprocessing.process", line.hook)
         guard.SAVING.after_import("torch", self._begin_training)
 
     def _refuse(self, text: str, cause: str) -> NoReturn:
         self.output.write(text)
         self.member.say(member.FAILS, cause, member.ON_PURPOSE, _REFUSED)
-        self.member.end(_REFUSED)
-        os._exit(_REFUSED)
+        self.member.exit(_REFUSED)
 
     def own_file(self, name: str) -> str:
         return os.path.join(self.run, "script", f"{name}.{self.name}")
@@ -197,7 +202,7 @@ class Start:
             self.member.say(member.WARNING, text)
 
     def name_unsaved(self, text: str) -> None:
-        """Warns of something that a restart would miss."""
+        """Warns of something that is not saved. Doubts.lack() is for what makes a restore wrong."""
         if text not in self._said:
             self._said.add(text)
             self.member.name_unsaved(text)
@@ -228,7 +233,9 @@ class Start:
             return
         if self.manifest and part.is_needed_to_restore and part.name not in self.manifest.get("given_up", ()):
             self.member.fail_restore(f"{cause}. {place_of_traceback}")
-        (self.name_unsaved if part.is_needed_to_restore else self.warn)(text)
+        # Without the loops no further copy is made, and the earlier ones are whole.
+        (self.name_unsaved if part in (guard.SAVING, guard.LOOPS) else
+         self.doubts.lack if part.is_needed_to_restore else self.warn)(text)
         if self.training:
             self.training.end_witness_steps()
         if part is guard.SAVING:
@@ -258,10 +265,7 @@ class Start:
             self.member.await_end()
 
     def differ(self, text: str) -> None:
-        """Ends this start, unless the user has accepted differences."""
-        if self.member.facts["is_unchecked"] and not self.place.is_on_the_way:
-            self.warn(text)
-            return
+        """Ends this start, which has lost its way to the saved place."""
         self.output.unmute()
         self.member.say(member.DIFFERS, text)
         self.member.await_end()

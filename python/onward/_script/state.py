@@ -1,16 +1,18 @@
 """Copies and loads all that a script has at the top of a loop: variables, iterators, chance and time."""
 import functools
+import multiprocessing
 import os
 import time
-from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, Set, Tuple
 
-from .._variables import choices, frames
+from .._variables import children, choices, frames
 from .._variables.baseline import Baseline
 from .._variables.capture import Capture
 from .._variables.fields import ABSENT
 from .._variables.restore import Restore
 from .._variables.sight import Sight, undisturbed
 from . import clocks, files
+from .control_flow import is_dead
 from .data import generators
 from .data.iterators import Iterators
 from .place import Loop
@@ -44,6 +46,7 @@ class State:
     def __init__(self, start: Any, iterators: Iterators) -> None:
         self.baseline: Optional[Baseline] = None
         self._start, self._iterators = start, iterators
+        self._uncopyable: Set[Tuple[str, str]] = set()  # scopes and variables
         self._sizes: Dict[str, int] = {}  # of the files that compiled code had open at the last copy
         iterators.is_of_baseline = lambda iterator: self.baseline and self.baseline.find(iterator)
         iterators.loaders.list_shared = lambda: self.baseline.list_shared() if self.baseline else []
@@ -61,19 +64,46 @@ class State:
                 **{name: frames.read(frame) for name, frame in functions.items()}}
 
     def walk(self, loop: Loop) -> Baseline:
+        is_first = not self.baseline  # The drill walks again.
         self._iterators.threads.settle(has_jobs=False)
         try:
-            return Baseline(self._scopes(self._functions(loop)), Sight())
+            baseline = Baseline(self._scopes(self._functions(loop)), Sight())
+            for each in multiprocessing.active_children() if is_first else ():
+                if baseline.find(each) and children.line_of(each):
+                    children.line_of(each).ask("begin")
+            return baseline
         except Exception as error:
             self._start.give_up(f"the search of the variables has failed: {type(error).__name__}: {error}")
             return Baseline({}, Sight(), has_modules=False)
 
     def copy(self, loop: Loop, is_light: bool, left_out: Collection[int] = (),
              has_models: bool = False) -> Tuple[Copy, Capture]:
+        """A variable that cannot be copied does not matter if the script never reads its value again. But
+        another variable may reach the same objects, which only a copy without the first one shows."""
+        known = set(self._uncopyable)
+        copy, capture = self._copy(loop, is_light, left_out, has_models)
+        self._uncopyable.update((each.scope, each.variable) for each in capture.uncopyable.values()
+                                if each.job is None)
+        is_final = not self._list_dead(loop, self._uncopyable - known)
+        return (copy, capture) if is_final else self._copy(loop, is_light, left_out, has_models)
+
+    def _list_dead(self, loop: Loop, variables: Set[Tuple[str, str]]) -> Set[Tuple[str, str]]:
+        if not variables:
+            return set()
+        running = {**self._functions(loop), **{
+            each.f_globals.get("__name__"): each
+            for each in running_frames(loop.frame, self._start.outermost_frame)
+            if each.f_code.co_name == "<module>"}}
+        return {(scope, name) for scope, name in variables
+                if scope in running and is_dead(running[scope].f_code, running[scope].f_lasti, name)}
+
+    def _copy(self, loop: Loop, is_light: bool, left_out: Collection[int],
+              has_models: bool) -> Tuple[Copy, Capture]:
         assert self.baseline
         functions = self._functions(loop)
         describe = functools.partial(self._iterators.describe, loop.place.stack)
         capture = Capture(self.baseline, describe, is_light, functions, left_out)
+        capture.dead = self._list_dead(loop, self._uncopyable)
         # Loading processes keep the data that they were forked with, and no later load reaches them.
         capture.has_data, capture.has_models = self._iterators.loaders.has_workers, has_models
         extra = {"generators": generators.read(generators.everywhere()), "rnns": generators.read_rnns(),
@@ -81,7 +111,7 @@ class State:
                  "counts": {"step": self._iterators.step, "met": self._iterators.met,
                             "trackers": self._start.trackers.counts},
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
-                 "handed": [each.handed and each.handed.items for each in loop.place.stack]}
+                 "raised": loop.raised, "handed": [each.handed and each.handed.items for each in loop.place.stack]}
         capture.replayed = functools.partial(self._iterators.list_replayed, loop.place.stack)
         tree = capture.run(self._scopes(functions), extra)
         if capture.blind:
@@ -96,6 +126,7 @@ class State:
         assert self.baseline
         restore = Restore(self.baseline, copy.tree, copy.blobs.__getitem__, self._functions(loop))
         restore.replayed = functools.partial(self._iterators.list_replayed, loop.place.stack, True)
+        restore.of_loops = [each.iterator for each in loop.place.stack if each.iterator is not None]
         return restore
 
     def read_pulls(self, loop: Loop, copy: Copy) -> Any:
@@ -157,6 +188,7 @@ class State:
             if items:
                 each.handed = each.handed or Handed()
                 each.handed.items = items
+        loop.raised = extra.get("raised")
         generators.write(generators.everywhere(), extra["generators"])
         generators.write_rnns(extra.get("rnns", ()))
         began = self._start.chance.record["began"]  # A copy of format 1 has no clocks.

@@ -11,13 +11,15 @@ from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
 from .._variables.sight import undisturbed
 from . import files, guard, member
+from .check import outline
 from .check.drill import Drill
 from .check.fingerprints import Collector, Fingerprint
 from .check.journal import Journal
-from .check.judge import Judge
+from .check.judge import Judge, find_differences
 from .check.written import Written
 from .data import generators
 from .data.iterators import Iterators
+from .edits import Edits
 from .place import Place
 from .saving import Saver
 from .state import State
@@ -63,16 +65,18 @@ class Steps:
     """`start` is the Start of this rank."""
 
     def __init__(self, start: Any, where: Place, collector: Collector, iterators: Iterators, state: State,
-                 updates: Updates, saver: Saver) -> None:
+                 updates: Updates, saver: Saver, edits: Edits) -> None:
         self._start, self._place, self._member = start, where, start.member
-        self._collector = collector
+        self._collector, self._edits = collector, edits
         self._journal = Journal(start.own_file("journal"), start.own_file("steps"))
-        self._judge, self._written = Judge(start, collector.sum_weights), Written(start)
+        self._judge, self._written = Judge(start, collector), Written(start)
         self._iterators, self._state, self._updates, self._saver = iterators, state, updates, saver
         self._drill = Drill(start, collector, self._walk) if self._member.facts["drill"] else None
         self._number, self._rewound = self._member.facts["start"], self._member.facts.get("rewound", 0)
         self._first: Optional[List[Any]] = start.manifest and start.manifest["first_step"]
         self._first_draws: Optional[int] = start.manifest and start.manifest.get("first_draws")
+        self._outline: Dict[str, int] = start.manifest.get("outline", {}) if start.manifest else {}
+        self._repeated_first: Optional[Fingerprint] = None
         self._history: int = start.manifest.get("history", 0) if start.manifest else self._number
         self._restored_history, self._stopped_step = self._history, 0
         self._phase = Phase.REPEATED_SETUP if start.manifest else Phase.SETUP
@@ -106,6 +110,9 @@ class Steps:
         """The state is loaded."""
         step = self._iterators.step
         self._go(Event.ARRIVAL)
+        self._edits.take(self._start.manifest)
+        if self._edits.has_new_rate:
+            self._judge.expect_new_rate()
         self._start.arrive()
         self._start.trackers.arrive(self._rewound)
         self._collector.begin_step()
@@ -174,12 +181,13 @@ class Steps:
     def _ask_member(self, can_save: bool, loss: Optional[float]) -> None:
         step = self._iterators.step
         turns = zlib.crc32(repr([loop.turn for loop in self._place.stack]).encode())
-        can_save &= not self._place.is_lost
+        can_save &= not self._place.is_lost and not self._saver.awaits_job()
         can_save &= not self._drill or self._drill.may_save(step)
         verdict, flag = self._member.end_step(step, turns, can_save, loss)
         self._saver.is_wanted = flag or verdict == member.SAVE
         if verdict == member.SAVE:
-            checks = {"first_step": self._first, "first_draws": self._first_draws, "history": self._history}
+            checks = {"first_step": self._first, "first_draws": self._first_draws, "history": self._history,
+                      "outline": self._outline, **self._edits.describe()}
             self._saver.save(step, checks, self._collector.has_gpu, flag)
             if flag and self._member.hold(step):
                 self._begin_witness_steps()
@@ -200,6 +208,12 @@ class Steps:
             self._state.baseline = self._walk()
             if self._drill:
                 self._drill.note_first_step(self._state.baseline)
+            old, self._outline = self._outline, outline.make(self._state.baseline)
+        with guard.CHECK:
+            if self._repeated_first:
+                self._judge.compare_first_step(Fingerprint(*self._first or ()), self._repeated_first,
+                                               outline.find_difference(old, self._outline))
+                self._first = list(self._repeated_first)  # Later copies are held to an accepted edit.
 
     def _note_first(self, new: Fingerprint) -> None:
         self._first = list(new._replace(weights=self._collector.sum_weights()))
@@ -208,8 +222,11 @@ class Steps:
 
     def _compare_first(self, new: Fingerprint) -> None:
         old = Fingerprint(*self._first or ())
-        new = new._replace(weights=old.weights and self._collector.sum_weights())
-        self._judge.compare_first_step(old, new, self._first_draws in (None, generators.checksum()))
+        self._repeated_first = new._replace(weights=old.weights and self._collector.sum_weights())
+        old_draws, self._first_draws = self._first_draws, generators.checksum()
+        found = find_differences(old, self._repeated_first)
+        if found and "rate" not in found or old_draws not in (None, self._first_draws):
+            self._start.doubt_setup()
 
     # ---- repeated steps
 
@@ -227,7 +244,7 @@ class Steps:
         old = self._journal.read(new.step)
         if old and old.history == self._restored_history:
             new = new._replace(weights=old.weights and self._collector.sum_weights())
-            self._judge.compare(old, new, self._collector.has_gpu)
+            self._judge.compare(old, new)
         if self._judge.has_drifted:
             self._history = self._number
         else:
@@ -242,6 +259,7 @@ class Steps:
         if not self._was_shown(following):
             self._start.output.hold_back(self._sizes_after(step))
         if not following:
+            self._judge.end_repeating()
             self._go(Event.LAST_RECORD)
             self._member.send(member.VERIFIED)
         elif following.history != self._history:  # This state has never passed that step.

@@ -5,6 +5,7 @@ from . import refusals
 from .check.fingerprints import Collector
 from .data import generators
 from .data.iterators import Iterators
+from .edits import Edits
 from .place import Place
 from .restoring import Restorer
 from .saving import Saver
@@ -28,13 +29,14 @@ def begin(start: Any, where: Place) -> Steps:
     generators.watch_rnns()
     collector, transfer = Collector(), Transfer(start)
     iterators = Iterators(collector.note_batch, collector.note_indices, tell, start.show_life,
-                          start.name_unsaved)
+                          start.doubts.lack)
     spill = Spill(start.member)
     state = State(start, iterators)
-    updates = Updates(start, where, collector.note_loss)
-    updates.before_first_gradient = iterators.threads.end_setup
+    edits = Edits(start, lambda: iterators.step)
+    updates = Updates(start, where, collector.note_loss, edits.rates.note_update)
+    updates.before_first_gradient += [iterators.threads.end_setup, edits.end_setup]
     saver = Saver(start, where, state, transfer, updates, iterators.threads, spill)
-    steps = Steps(start, where, collector, iterators, state, updates, saver)
+    steps = Steps(start, where, collector, iterators, state, updates, saver, edits)
     if start.manifest and not start.member.facts["is_careful"]:
         iterators.loaders.stand_ins = {}
     where.attach(steps, saver, Restorer(start, where, state, transfer, iterators, spill), iterators)

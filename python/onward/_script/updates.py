@@ -28,13 +28,14 @@ def _is_in_other_loop(frame: Any, stack: List[Loop]) -> bool:
 
 
 class Updates:
-    def __init__(self, start: Any, where: Place, note_loss: Callable[[Any], None]) -> None:
+    def __init__(self, start: Any, where: Place, note_loss: Callable[[Any], None],
+                 note_rates: Callable[[Any], None]) -> None:
         self.optimizers: Any = weakref.WeakSet()
         self.optimizers_made = 0
         self.rate: Any = None  # of the newest update
         self.before_update: Callable[[], None] = lambda: None
-        self.before_first_gradient: Callable[[], None] = lambda: None
-        self._start, self._place, self._note_loss = start, where, note_loss
+        self.before_first_gradient: List[Callable[[], Any]] = []
+        self._start, self._place, self._note_loss, self._note_rates = start, where, note_loss, note_rates
         self._gradients = self._updates_seen = self._updates_outside_loops = 0
         self._seen_sites: Set[str] = set()  # of the innermost loops around gradients
         self._unfollowed: Optional[List[Any]] = None  # the frames in such loops at the last look
@@ -91,6 +92,7 @@ class Updates:
     def _prepare_update(self, optimizer: Any) -> None:
         self._gradients, self._place.updates_by_hand = 0, False
         self.optimizers.add(optimizer)
+        self._note_rates(optimizer)
         self.before_update()
         if not self._place.shows_gradients:
             self._look_for_loops()
@@ -145,8 +147,8 @@ class Updates:
             self._note_hidden_update()
         if self._unfollowed is None:
             if site not in self._seen_sites:
-                if not self._seen_sites:
-                    self.before_first_gradient()
+                while self.before_first_gradient:
+                    self.before_first_gradient.pop(0)()
                 self._seen_sites.add(site)
                 self._unfollowed, self._looks_left = self._find_unfollowed(), _MOST_LOOKS
             return

@@ -9,9 +9,8 @@ from typing import Any, Callable, Dict, Optional
 
 import torch
 
-from .._runtime.step_ranks import is_rank
 from .._torch import torch_private
-from . import open_files
+from . import children, open_files
 from .rows import Calls, cached, find_row
 
 QUEUES = (queue.Queue, queue.SimpleQueue)
@@ -148,12 +147,21 @@ def _get_process(process: Any) -> Any:
         return process.name, True, None, (None, None, None)
     return process.name, process._closed or process._popen is not None, \
         0 if process._closed else process._popen and process.exitcode, \
-        [getattr(process, name, None) for name in ("_target", "_args", "_kwargs")]
+        [getattr(process, name, None) for name in ("_target", "_args", "_kwargs")], \
+        getattr(children.line_of(process), "snapshot", None)
+
+
+def _put_process(process: Any, state: Any) -> None:
+    if len(state) > 4 and state[4]:  # An older copy has no snapshot.
+        line = children.line_of(process)
+        reason = line.ask("load", state[4])[1] if line else "this start has not begun it"
+        if reason:
+            raise ChildProcessError(f"the child process {process.name} cannot be restored, since {reason}")
 
 
 def _make_process(kind: Any, state: Any) -> Any:
-    name, has_begun, code, (target, arguments, options) = state
-    if has_begun and code is None:
+    name, has_begun, code, (target, arguments, options), *snapshots = state
+    if has_begun and code is None and not any(snapshots):
         raise LookupError("a running process")
     process = _initialized(kind, sys.modules["multiprocessing.process"].BaseProcess, None, target, name,
                            arguments or (), options or {})
@@ -206,7 +214,7 @@ ROWS: Dict[Any, Calls] = {
                      "multiprocessing.BaseProxy"), Calls(lambda _: None, lambda *_: None)),
     "multiprocessing.Event": Calls(lambda event: event.is_set(), _put_event,
                                    lambda *_: sys.modules["multiprocessing"].Event()),
-    "multiprocessing.BaseProcess": Calls(_get_process, lambda *_: None, _make_process),
+    "multiprocessing.BaseProcess": Calls(_get_process, _put_process, _make_process),
     "subprocess.Popen": Calls(_get_command, lambda *_: None, _make_command),
     **dict.fromkeys(("_ctypes._CData", "ctypes._CData"), Calls(_get_c_data, _put_c_data)),
     # These hand out the connections of this process. The rows of SQLite follow the state by themselves.
@@ -214,23 +222,33 @@ ROWS: Dict[Any, Calls] = {
        for name in ("Engine", "Pool", "Dialect", "Session", "sessionmaker", "scoped_session")},
 }
 
-_CHILD = "is a running child process, whose state onward cannot copy"
 _UNFINISHED = "is unfinished, and a copy cannot hold its work"
-# Each function returns why a copy lacks the object as it is now, or nothing.
-_COMPLAINTS: Dict[Any, Callable[[Any], Any]] = {
-    "subprocess.Popen": lambda child: child.poll() is None and not is_rank(child.pid) and _CHILD,
-    "multiprocessing.BaseProcess": lambda child: not child._closed and child._popen and child.is_alive()
-    and not is_rank(child.pid) and _CHILD,
-    "multiprocessing.BaseProxy": lambda _: "stands for an object that another process has",
-    "mmap.mmap": lambda mapping: open_files.is_too_large(mapping)
+# Each function takes an object and whether it is young. It returns why a copy lacks the object as it is now.
+_COMPLAINTS: Dict[Any, Callable[[Any, bool], Any]] = {
+    "subprocess.Popen": children.complain_of_command,
+    "multiprocessing.BaseProcess": children.complain_of_process,
+    "multiprocessing.BaseProxy": lambda *_: "stands for an object that another process has",
+    "mmap.mmap": lambda mapping, _: open_files.is_too_large(mapping)
     and "is a mapping that is too large to copy",
-    "sqlalchemy.Session": _holds_rows,
-    "sqlalchemy.scoped_session": lambda sessions: sessions.registry.has() and _holds_rows(sessions()),
-    "concurrent.Future": lambda future: not future.done() and _UNFINISHED,
-    "multiprocessing.ApplyResult": lambda result: not result.ready() and _UNFINISHED,
+    "sqlalchemy.Session": lambda session, _: _holds_rows(session),
+    "sqlalchemy.scoped_session": lambda sessions, _: sessions.registry.has() and _holds_rows(sessions()),
+    "concurrent.Future": lambda future, _: not future.done() and _UNFINISHED,
+    "multiprocessing.ApplyResult": lambda result, _: not result.ready() and _UNFINISHED,
+}
+# Each function returns whether a job is still at work. A later copy may be whole.
+_JOBS: Dict[Any, Callable[[Any], Any]] = {
+    "subprocess.Popen": lambda child: child.poll() is None,
+    "multiprocessing.BaseProcess": children.is_running,
+    "concurrent.Future": lambda future: not future.done(),
+    "multiprocessing.ApplyResult": lambda result: not result.ready(),
 }
 
 
+def is_at_work(value: Any) -> bool:
+    row = find_row(_JOBS, type(value))
+    return bool(row and row(value))
+
+
 @cached
-def complaint_row(kind: type) -> Optional[Callable[[Any], Any]]:
+def complaint_row(kind: type) -> Optional[Callable[[Any, bool], Any]]:
     return find_row(_COMPLAINTS, kind)

@@ -90,8 +90,10 @@ ROWS = (
          "_socket.socket _ssl._SSLContext select.poll select.epoll selectors.BaseSelector "
          "asyncio.AbstractEventLoop multiprocessing._ConnectionBase multiprocessing.Queue "
          "multiprocessing.SimpleQueue multiprocessing.BaseContext multiprocessing.BufferWrapper "
-         "fsspec.AbstractFileSystem requests.Session urllib3.PoolManager httpx.Client botocore.BaseClient "
+         "requests.Session urllib3.PoolManager httpx.Client botocore.BaseClient "
          "huggingface_hub.HfApi ctypes.CDLL _ctypes.CFuncPtr"),
+    _row("It only has the options of a file system, and connects when it is used.", Young.COPIED,
+         "fsspec.AbstractFileSystem"),
     _row("It belongs to a call that is running, and a new start comes to the same call.",
          Young.KEPT_OR_COPIED,
          "contextlib._GeneratorContextManagerBase warnings.catch_warnings _contextvars.Token "

@@ -44,6 +44,7 @@ class Maker:
         self.frames = frames or {}  # of the running functions, by the names of their scopes
         self.iterators: Dict[int, Any] = {}  # The caller finds these, and brings them to their places.
         self.replayed: Callable[[], List[Any]] = list  # the iterators that the caller has advanced
+        self.of_loops: List[Any] = []  # those of them from which the running loops take their items
         self.unmade: Set[str] = set()  # the classes of objects that this process lacks, and cannot make
         self._baseline, self._tree, self._blob = baseline, tree, blob
         self._is_complete = baseline.sight.is_complete

@@ -16,7 +16,7 @@ import torch
 from .._torch import torch_private
 from . import arrays, fields, functions, insides, memory, names, origins, protocol, rules, sharing
 from .baseline import FIELD, ITEM, KEYED, LONG, PLACE, Baseline, Contents, Entry, is_heavy
-from .concurrency import QUEUES, complaint_row
+from .concurrency import QUEUES, complaint_row, is_at_work
 from .fields import ABSENT, is_a, is_flat, is_name, items_of, keys_of
 from .harmless import Young, harmless_row
 from .names import name_class
@@ -27,6 +27,8 @@ from .shells import shell_row
 KEEP = ["keep"]
 CHANGES = "changes, and onward cannot copy a {kind}"
 _LATE = "has a {kind} that was made after the first step, and onward cannot make one"
+# Such an object has no state. The restore finds out whether the new start has made its own.
+_UNMADE = "has a {kind} that was made after the first step, and a restore needs the script to make it again"
 _INNER = "inner"  # a step into an object that the baseline has no path for
 _LIGHT_BYTES, _DATA_BYTES, _BLOB_BYTES, _DEEPEST = 8 << 20, 1 << 29, 1024, 1000
 _BY_PARTS = (MethodType, types.BuiltinFunctionType, types.MethodWrapperType, functools.partial,
@@ -39,13 +41,17 @@ _OF_EACH_CLASS = ("__dict__", "__weakref__", "__module__", "__slots__", "_abc_im
 class Omission(NamedTuple):
     kind: str
     why: str  # goes on after the name of the variable
+    scope: str
     variable: str  # at the root of that name
     lines: str  # that assign the variable, or nothing
+    job: Any  # the object, if it is a young one that is still at work
+    has_state: bool
 
 
 class Nodes:
     """Capture says what the arguments mean."""
     has_data = False  # A light copy also holds long containers, and much more memory of the host.
+    dead: Collection[Tuple[str, str]] = ()  # the scopes and names of variables that the copy leaves out
     has_models = False  # A light copy also holds the models, but for the weights of the baseline.
 
     def __init__(self, baseline: Baseline, describe_iterator: Callable[[Any], Any], is_light: bool,
@@ -105,12 +111,16 @@ class Nodes:
 
     # ---- what a copy lacks
 
-    def _stores(self) -> Tuple[str, str, List[origins.Store]]:
-        """Returns the variable that leads to the present value, its file, and the lines that assign it."""
+    def _root(self) -> Tuple[str, str]:
+        """Returns the scope and the variable that lead to the present value."""
         steps, entry = self._trail[:1], self._anchor
         while entry and entry.parent:
             steps, entry = [entry.step], entry.parent
-        scope, variable = entry.step[1] if entry else self._scope, str(steps[0][1]) if steps else ""
+        return entry.step[1] if entry else self._scope, str(steps[0][1]) if steps else ""
+
+    def _stores(self) -> Tuple[str, str, List[origins.Store]]:
+        """Returns the variable that leads to the present value, its file, and the lines that assign it."""
+        scope, variable = self._root()
         code = self.frames[scope].f_code if scope in self.frames else None
         path = code.co_filename if code else getattr(sys.modules.get(scope), "__file__", None)
         return variable, path or "", origins.stores(path, code.co_firstlineno if code else 0).get(
@@ -128,8 +138,9 @@ class Nodes:
         variable, path, stores = self._stores() if self._is_complete else ("", "", [])
         lines = sorted({each.line for each in stores})[-3:]
         self.uncopyable[name or "a variable"] = Omission(
-            kind, why.replace("{kind}", kind), variable, f"{path}:{', '.join(map(str, lines))}"
-            if lines else "")
+            kind, why.replace("{kind}", kind), self._root()[0], variable, f"{path}:{', '.join(map(str, lines))}"
+            if lines else "", value if not self._baseline.find(value) and is_at_work(value) else None,
+            why != _UNMADE)
         return ["keep", name_class(type(value))] if self._is_complete else KEEP
 
     def _has_precedent(self, value: Any) -> bool:
@@ -154,7 +165,7 @@ class Nodes:
         """Is for an object without state that counts, which a restore cannot make."""
         if id(value) in origins.made_outside_loops:
             return ["keep", name_class(type(value))]  # A restore warns if it finds none at this spot.
-        return KEEP if self._has_precedent(value) or self._is_made_again() else self._name(value, _LATE)
+        return KEEP if self._has_precedent(value) or self._is_made_again() else self._name(value, _UNMADE)
 
     def _is_source(self, value: Any) -> bool:
         """Whether an iterator comes to its place along with one that takes its items. A later iterator does
@@ -175,7 +186,7 @@ class Nodes:
 
     def _complain(self, value: Any) -> Any:
         complaint = complaint_row(type(value)) if self._is_complete else None
-        why = complaint and complaint(value)
+        why = complaint and complaint(value, not self._baseline.find(value))
         return why and self._name(value, why)
 
     def _mark(self) -> Tuple[int, ...]:
@@ -197,7 +208,9 @@ class Nodes:
             return self.node(value)
         self._trail.append((how, key))
         try:
-            return self.node(value)
+            is_dead = self.dead and len(self._trail) == 1 and not (self._anchor and self._anchor.parent) \
+                and self._root() in self.dead
+            return KEEP if is_dead else self.node(value)
         finally:
             self._trail.pop()
 
@@ -358,9 +371,9 @@ class Nodes:
         stream = next((name for name in _STREAMS if vars(sys).get(name) is value), None)
         if stream:
             return ["global", f"sys:{stream}"]
-        if not rules.calls_row(type(value)).make \
+        if (not rules.calls_row(type(value)).make or is_at_work(value)) \
                 and not (self._has_precedent(value) or self._is_made_again()):
-            return self._name(value, _LATE)
+            return self._complain(value) or self._name(value, _LATE)
         return self._complain(value) or self._new(value, self._describe_calls)
 
     def _describe_calls(self, value: Any) -> List[Any]:

@@ -90,8 +90,11 @@ class Restore(Maker):
             settings.write(baseline.settings, self.value(tree["settings"]))
         modules = [(_import(name, path), *nodes) for name, (path, *nodes) in tree.get("modules", {}).items()]
         changes = {id(self._entries[path]): found for path, found in tree["changes"]}
+        # Such a source has come to its place along with its loop, which would not see a new object.
+        in_place = {key for key, each in protocol.sources_of(self.of_loops).items()
+                    if rules.kind_of(type(each)) is Kind.ITERATOR}
         for path, found in tree["changes"]:
-            if "parts" in found and self.base(path) is not ABSENT:
+            if "parts" in found and self.base(path) is not ABSENT and id(self.base(path)) not in in_place:
                 self._load_hidden(self._entries[path], found["parts"])
         occupied = set(map(id, baseline.occupied()))
         left_out = {id(self.base(path)) for path in tree.get("left_out", ())}

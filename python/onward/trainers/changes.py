@@ -287,11 +287,11 @@ class Changes:
         self._rest = Rest(found, self._look(False))
 
     def check_bulk(self) -> None:
-        """A hook may have made such a change, and is right to. Nothing shows that, so this is no error."""
+        """A hook may have made such a change, and is right to. Nothing shows that, so the task goes on."""
         found = self._rest.changed_bulk(self._look(False)) if self._rest else {}
         self._late.update(found)
         for name in dict.fromkeys(map(_name, found.values())):
-            self._session().task.step_parts.doubts.warn_once(
+            self._session().task.step_parts.doubts.record(
                 f"{name} has changed, and is too large to be watched in each step. If a step's own code has "
                 f"changed it, and not a hook, the result is wrong; {_REMEDY}")
 

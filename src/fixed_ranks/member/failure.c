@@ -5,8 +5,10 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/doubt.h"
 #include "base/say.h"
 #include "fixed_ranks/member/news.h"
+#include "fixed_ranks/member/timeouts.h"
 #include "runtime/state/state.h"
 #include "runtime/worker/worker.h"
 
@@ -63,17 +65,29 @@ _Noreturn static void take_difference(struct member *member, const char *text, b
     bool tries_again = (is_proof ? retries_advance : retries_doubt)(
         ow->run.path, member->retries, ow->run.incarnation, member->restored_step, text);
     news_tell(ow, "warning", text);
-    snprintf(
-        reason, sizeof reason,
-        "the script does not come back to step %lld as it was there. All saved state is kept. "
-        "onward.keep() in the script names state that onward missed; " SCRIPT_UNCHECKED_VARIABLE
-        "=1 lets a resume go on all the same",
-        (long long)member->restored_step);
+    snprintf(reason, sizeof reason,
+             "the script does not come back to step %lld as it was there. All saved state is kept. "
+             "onward.keep() in the script names state that onward missed; " DOUBT_ACCEPTANCE
+             " lets a resume go on all the same",
+             (long long)member->restored_step);
     news_tell(ow, tries_again ? "restart" : "end",
               !tries_again ? reason
               : is_proof && member->retries.attempt > 0
                   ? "onward starts the script again, from an older state"
                   : "onward restores the state once more, to see whether the script varies");
+    failure_start_again(member);
+}
+
+_Noreturn static void take_refusal(struct member *member, const char *text)
+{
+    char reason[SCRIPT_TEXT_BYTES];
+    retries_give_up(member->ow->run.path, member->retries);
+    news_tell(member->ow, "warning", text);
+    snprintf(reason, sizeof reason,
+             "onward refuses to go on from step %lld, since the result could be wrong. All saved "
+             "state is kept, and `" DOUBT_ACCEPTANCE " onward resume %s' accepts that risk",
+             (long long)member->restored_step, member->ow->options.task);
+    news_tell(member->ow, "end", reason);
     failure_start_again(member);
 }
 
@@ -125,7 +139,9 @@ bool failure_take_message(struct member *member, struct rank *rank)
                      : "");
         return false;
     case SCRIPT_DIFFERS:
-        take_difference(member, member->message.bytes, member->message.head.code == 0);
+        if (member->message.head.code == SCRIPT_REFUSAL)
+            take_refusal(member, member->message.bytes);
+        take_difference(member, member->message.bytes, member->message.head.code == SCRIPT_PROOF);
     case SCRIPT_RESTART:
         news_tell(ow, "restart", member->message.bytes);
         failure_start_again(member);
@@ -164,6 +180,7 @@ static const struct rank *find_culprit(const struct member *member)
 static const struct rank *await_culprit(struct member *member)
 {
     double begin_s = clock_now_s();
+    bool has_timed_out = false;
     heed_all(member);
     for (int64_t limit_ns = 0;; limit_ns = IDLE_NS) {
         rank_processes_wait(member->processes, limit_ns, true);
@@ -172,8 +189,13 @@ static const struct rank *await_culprit(struct member *member)
                 failure_take_message(member, rank);
         const struct rank *culprit = find_culprit(member);
         catch_up(member->ow, culprit);
-        if (culprit->process->result.signal != 0 ||
-            clock_now_s() >= (culprit->failed_s > 0 ? culprit->failed_s : begin_s) + others_first_s)
+        if (limit_ns == 0 && (has_timed_out = timeouts_explain_end(member, culprit)))
+            news_tell_timeout(member->ow, begin_s - member->newest_step_s);
+        if (has_timed_out
+                ? !timeouts_hold(member, begin_s)
+                : culprit->process->result.signal != 0 ||
+                      clock_now_s() >=
+                          (culprit->failed_s > 0 ? culprit->failed_s : begin_s) + others_first_s)
             return culprit;
     }
 }

@@ -27,6 +27,8 @@ onward_torchrun_SOURCES = \
 	src/fixed_ranks/member/snapshot_files.c \
 	src/fixed_ranks/member/snapshot_files.h \
 	src/fixed_ranks/member/step_counter.h \
+	src/fixed_ranks/member/timeouts.c \
+	src/fixed_ranks/member/timeouts.h \
 	src/fixed_ranks/member/weights.c \
 	src/fixed_ranks/member/weights.h \
 	src/fixed_ranks/member/step_rank.c \

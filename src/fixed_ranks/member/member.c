@@ -22,10 +22,12 @@
 #include <unistd.h>
 
 #include "apps/gang/gang_address.h"
+#include "base/doubt.h"
 #include "base/message.h"
 #include "fixed_ranks/member/failure.h"
 #include "fixed_ranks/member/news.h"
 #include "fixed_ranks/member/placement.h"
+#include "fixed_ranks/member/timeouts.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
 #include "runtime/state/state.h"
@@ -55,7 +57,6 @@ static void answer(const struct rank *rank, struct wire_head head)
 static void welcome(struct member *member, struct rank *rank)
 {
     struct onward *ow = member->ow;
-    const char *unchecked = getenv(SCRIPT_UNCHECKED_VARIABLE);
     bool has_disk;
     int spill_fd = room_open_spill(&member->room, &has_disk);
     failure_check(member, spill_fd < 0 ? ow->error.code : ONWARD_OK);
@@ -63,8 +64,8 @@ static void welcome(struct member *member, struct rank *rank)
         "{s:b, s:i, s:i, s:I, s:b, s:b, s:s?, s:I}", "has_disk", has_disk, "rank",
         rank->process->rank, "ranks", (int)served_total(&ow->served, (uint32_t)ow->role.size),
         "start", (json_int_t)ow->run.incarnation, "is_careful", member->retries.attempt > 0,
-        "is_unchecked", unchecked && !strcmp(unchecked, "1"), "drill",
-        getenv(SCRIPT_DRILL_VARIABLE), "rewound", (json_int_t)rundir_read_rewind_at(ow->run.path));
+        "is_unchecked", doubt_is_accepted(), "drill", getenv(SCRIPT_DRILL_VARIABLE), "rewound",
+        (json_int_t)rundir_read_rewind_at(ow->run.path));
     char *text = json_dumps(facts, JSON_COMPACT);
     json_decref(facts);
     if (!text)
@@ -613,6 +614,7 @@ static bool follow_step(struct member *member)
     struct onward *ow = member->ow;
     const int64_t *values = member->values;
     serve_step(member);
+    timeouts_note_step(member);
     bool runs = values[MEET_RUNS];
     if (member->is_over || !meet(member))
         return failure_check(member, ONWARD_ERR_LOST);

@@ -70,6 +70,8 @@ struct member {
     double alive_s;             /* when the scripts began, or one of their loops last turned */
     double stepped_s;           /* when the first step of this start ended, or 0 */
     double begun_s;
+    double newest_step_s, longest_step_s; /* when a step last ended; the longest time between two */
+    bool has_stuck_rank;                  /* It has outlived the timeouts of the others. */
     double unsaved_s;     /* since when a stop has met only steps that cannot be saved */
     int64_t unsaved_step; /* the first of those, or 0 */
     bool is_over;

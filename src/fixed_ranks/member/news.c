@@ -75,6 +75,12 @@ void news_tell_processes(struct onward *ow, const struct rank_processes *all)
                               "", 0));
 }
 
+void news_tell_timeout(struct onward *ow, double waited_s)
+{
+    json_decref(call_launcher(
+        ow, json_pack("{s:s, s:I}", "kind", "timeout", "waited_s", (json_int_t)waited_s), "", 0));
+}
+
 /* The answer only shows that the news has arrived before this member's own end. */
 void news_tell_end(struct onward *ow, const struct news_end *end)
 {
@@ -82,13 +88,13 @@ void news_tell_end(struct onward *ow, const struct news_end *end)
     char host[RUNDIR_HOST_BYTES] = "";
     gethostname(host, sizeof host - 1);
     if (keeper_call_is_possible())
-        json_decref(call_launcher(ow,
-                                  json_pack("{s:s, s:i, s:s, s:s, s:i, s:b, s:b, s:o*}", "kind",
-                                            "rank_end", "rank", end->rank, "host", host, "ended",
-                                            end->ended, "errno", end->cause > 0 ? end->cause : 0,
-                                            "device", end->cause == SCRIPT_OF_DEVICE, "early",
-                                            end->is_early, "raised", json_string(end->raised)),
-                                  end->error, arrival_limit_s));
+        json_decref(
+            call_launcher(ow,
+                          json_pack("{s:s, s:i, s:s, s:s, s:i, s:b, s:b, s:o*}", "kind", "rank_end",
+                                    "rank", end->rank, "host", host, "ended", end->ended, "errno",
+                                    end->cause > 0 ? end->cause : 0, "device", end->cause < 0,
+                                    "early", end->is_early, "raised", json_string(end->raised)),
+                          end->error, arrival_limit_s));
 }
 
 enum news_verdict news_tell_error(struct onward *ow, int32_t rank, const char *text,

@@ -18,6 +18,8 @@ void news_tell(struct onward *ow, const char *what, const char *text);
 void news_tell_once(struct onward *ow, const char *what, const char *text);
 /* Lets the launcher log the message as a warning. */
 void news_tell_message(struct onward *ow, const struct user_message *message);
+/* A rank has given up waiting for another one. */
+void news_tell_timeout(struct onward *ow, double waited_s);
 /* Names the ranks' processes, for `onward stacks`. The heartbeats have room for only one. */
 void news_tell_processes(struct onward *ow, const struct rank_processes *all);
 

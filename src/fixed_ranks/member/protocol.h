@@ -10,9 +10,6 @@
 /* The launcher sets this for the members, beside the variables of base/job_step.h. */
 #define SCRIPT_WAIT_VARIABLE "ONWARD_SCRIPT_WAIT_S" /* for the replacement of a lost host */
 
-/* With this the user accepts a restore that differs. */
-#define SCRIPT_UNCHECKED_VARIABLE "ONWARD_UNCHECKED"
-
 enum { SCRIPT_VERSION = 2, SCRIPT_TEXT_BYTES = 960 };
 
 enum script_message {
@@ -35,12 +32,12 @@ enum script_message {
     SCRIPT_ALIVE,        /* A loop turns, although no step ends. */
     SCRIPT_WARNING,      /* the text; code: 1 if it names something that a restart would miss */
     SCRIPT_VERIFIED,     /* The steps behind the restore have repeated. */
-    SCRIPT_DIFFERS,      /* They have not; the text; code: 1 if that is a doubt, and no proof yet */
+    SCRIPT_DIFFERS,      /* They have not; the text; code: enum script_difference */
     SCRIPT_RESTART,      /* The script has to start again; the reason */
     SCRIPT_FAILS, /* The script is about to exit with an error, which its peers will follow; what
                      and where, and behind a zero the type and place of an exception; code: enum
-                     script_stage; a: its exit status; b: the errno behind it, SCRIPT_OF_DEVICE, or
-                     0 */
+                     script_stage; a: its exit status; b: the errno behind it, SCRIPT_OF_DEVICE,
+                     SCRIPT_OF_PEER, or 0 */
     SCRIPT_WITNESSED, /* The script computes no further witness step. */
     SCRIPT_ENDS,      /* A rank of a job step is about to exit with status 0. Outside of a job step,
                          a script sends this if it has run to its end in spite of SIGTERM. */
@@ -49,6 +46,12 @@ enum script_message {
     /* One of these may come before SCRIPT_SAVED. */
     SCRIPT_WEIGHTS, /* a byte for each blob: the enum nan_format of its weights */
     SCRIPT_NAN      /* a: the items of the block that hold NaN, by nan_bit; the name of one */
+};
+
+enum script_difference {
+    SCRIPT_PROOF,
+    SCRIPT_SUSPICION, /* Another attempt has to show whether the script varies. */
+    SCRIPT_REFUSAL    /* No other attempt or state would help. */
 };
 
 enum script_saved {
@@ -81,8 +84,11 @@ struct script_blob_role {
     uint64_t fetched_offset; /* of an omitted blob, in a restore */
 };
 
-/* The error speaks of a GPU, of memory, or of a helper's death, so the host may be at fault. */
-enum { SCRIPT_OF_DEVICE = -1 };
+enum {
+    SCRIPT_OF_DEVICE =
+        -1, /* The error speaks of a GPU, or of a helper's death, so the host may be at fault. */
+    SCRIPT_OF_PEER = -2 /* A collective has timed out. */
+};
 
 enum script_stage {
     SCRIPT_IN_NEW_STEP,

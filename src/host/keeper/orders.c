@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "base/process.h"
 #include "base/process/child.h"
+#include "base/process/descendants.h"
 #include "host/clean.h"
 #include "host/keeper/facts.h"
 #include "host/keeper/keeper.h"
@@ -248,6 +249,9 @@ static void kill_one(struct keeper *keeper, const json_t *order)
     choice.mark = NULL; /* The process may be a resident program, or a rank of a job step. */
     choice.job_steps.first = 1;
     choice.job_steps.last = INT64_MAX;
+    if (choice.pid != getpid() &&
+        processes_state_below(choice.pid)) /* A fork of the preloader has other variables. */
+        kill(choice.pid, SIGKILL);
     while (choice.pid > 0 && (left = leftovers_kill(&choice, slice_s)) > 0 &&
            clock_now_s() < deadline_s)
         keeper_beat(keeper);

@@ -39,12 +39,19 @@ void beats_begin(struct beats *beats, int64_t incarnation)
             beats->earlier_longest_ms = beats->entries[i].longest_ms;
     beats->incarnation = incarnation;
     beats->count = 0;
+    beats->timeout.at_s = 0;
     beats->telling = (struct beats_telling){.when_s = 0};
     beats->telling_epoch = 0;
     beats->unsettled_s = 0;
     beats->has_stepped = beats->has_several_ranks = false;
     memset(beats->slots, 0, sizeof beats->slots);
     memset(beats->hosts, 0, sizeof beats->hosts);
+}
+
+void beats_note_timeout(struct beats *beats, double waited_s, double now_s)
+{
+    if (beats->timeout.at_s == 0)
+        beats->timeout = (struct timeout){now_s, waited_s};
 }
 
 void beats_hurry(struct beats *beats, bool hurries)

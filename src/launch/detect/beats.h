@@ -47,10 +47,11 @@ struct beats_finding {
     /* beats_find_late sets the time after which the worker is killed; 0 means never. */
     double kill_s;
     uint32_t late_count, worker_count; /* for a hang: the workers in their step, and all */
-    bool is_common;    /* Most workers are late, so the cause is probably none of them. */
-    bool is_last_copy; /* Steps would be lost with the late workers. */
-    bool is_local;     /* on the launcher's host */
-    bool again;        /* The process was already killed or found missing. */
+    bool is_common;     /* Most workers are late, so the cause is probably none of them. */
+    bool has_timed_out; /* The limit is that of the ranks that have waited. */
+    bool is_last_copy;  /* Steps would be lost with the late workers. */
+    bool is_local;      /* on the launcher's host */
+    bool again;         /* The process was already killed or found missing. */
     char host[BEAT_HOST_BYTES];
 };
 
@@ -63,6 +64,10 @@ void beats_begin(struct beats *beats, int64_t incarnation);
 
 /* A worker of this incarnation serves several ranks, so even the only one is no lone worker. */
 void beats_note_several_ranks(struct beats *beats);
+
+/* A rank has given up after it had waited so long in a collective. Its worker stays in the library.
+ */
+void beats_note_timeout(struct beats *beats, double waited_s, double now_s);
 
 /* Shortens the limit for a hanging worker, regardless of hang_s. This is for a task that was asked
  * to stop. */

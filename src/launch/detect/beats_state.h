@@ -37,6 +37,9 @@ struct beats {
     bool hurries;           /* the task is to stop */
     bool has_stepped;       /* a worker has completed a step of this incarnation */
     bool has_told_standstill, has_several_ranks;
+    struct timeout {
+        double at_s, waited_s; /* at_s 0: no rank has given up waiting */
+    } timeout;
     struct beats_telling telling;
     int64_t telling_epoch; /* the epoch of the member that sent `telling` */
     double unsettled_s;    /* when a silent member last spoke again or was killed */

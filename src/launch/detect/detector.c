@@ -126,7 +126,7 @@ static void tell_kill(const struct detector *detector, const struct run_status *
                       const struct beats_finding *finding, const char *what, json_t *stacks)
 {
     if (finding->kind == BEATS_HANG && !finding->is_common)
-        detector->settings.note_hang(detector->settings.context, finding->pid);
+        detector->settings.note_hang(detector->settings.context, finding->member);
     stacks_add_sources(stacks);
     log_warning(detector, status,
                 json_pack("{s:s+, s:i, s:O*, s:o*}", "text", what, " and was killed", "pid",

@@ -26,7 +26,7 @@ struct detector_settings {
     bool (*leave_out)(void *context, uint32_t host);
     /* Returns whether a host with silent members has a keeper that can kill them. */
     bool (*is_alive)(void *context, const char *host);
-    void (*note_hang)(void *context, int32_t pid); /* A worker was killed for hanging alone. */
+    void (*note_hang)(void *context, uint32_t member); /* A worker was killed for hanging alone. */
     void *context;
 };
 

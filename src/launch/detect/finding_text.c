@@ -44,7 +44,10 @@ json_t *finding_encode_end(const struct beats_finding *finding)
     char how[MEMBER_BYTES];
     bool is_silent = finding->kind == BEATS_SILENT;
     snprintf(how, sizeof how, "%s for %g s (%s)", is_silent ? "stood still" : "hung",
-             finding->limit_s, is_silent ? "--detect" : "--hang");
+             finding->limit_s,
+             is_silent                ? "--detect"
+             : finding->has_timed_out ? "until the others timed out"
+                                      : "--hang");
     if (finding->kind == BEATS_STUCK || finding->kind == BEATS_STANDSTILL)
         return json_pack("{s:s}", "how", how);
     return json_pack("{s:i, s:s, s:s}", "rank", finding->rank, "host", finding->host, "how", how);

@@ -192,6 +192,16 @@ static struct beats_finding find_in_step(const struct beats *beats, const struct
     return (struct beats_finding){.kind = BEATS_NOTHING};
 }
 
+/* The ranks that have waited have given up by now. If few are left, on one host, those are stuck.
+ */
+static bool has_outlived_timeouts(const struct beats *beats, const struct lineup_view *view,
+                                  double now_s)
+{
+    return beats->timeout.at_s > 0 && now_s > beats->timeout.at_s + BEAT_TIMEOUT_SPREAD_S &&
+           view->settled && !view->killed && view->stalled_host && *view->stalled_host &&
+           (view->count == 1 || 2 * view->inside >= view->count);
+}
+
 /* If all workers are in the program, they may be waiting for one another in their own MPI calls. No
  * single worker can be blamed then, so all are reported as stuck, provided that a limit was given.
  * That report waits until killed members are gone, because their loss changes the lineup.
@@ -202,9 +212,18 @@ struct beats_finding hangs_find(const struct beats *beats, double now_s)
 {
     struct beats_finding nothing = {.kind = BEATS_NOTHING};
     bool is_given = has_given_limit(beats);
-    if (beats->settings.hang_s == 0 && !beats->hurries)
+    if (beats->settings.hang_s == 0 && !beats->hurries && beats->timeout.at_s == 0)
         return nothing;
     struct lineup_view view = view_lineup(beats, now_s);
+    if (has_outlived_timeouts(beats, &view, now_s)) {
+        struct beats_finding stuck =
+            find_in_step(beats, &view, BEATS_HANG, beats->timeout.waited_s, false);
+        stuck.is_common = false;
+        stuck.has_timed_out = true;
+        return stuck;
+    }
+    if (beats->timeout.at_s > 0)
+        return nothing;
     if (stood_still_s(&view, now_s) > standstill_limit_s(beats, &view))
         return make_standstill(beats, standstill_limit_s(beats, &view));
     double hang_s = hang_limit_s(beats, &view);

@@ -60,6 +60,10 @@ void cause_take_memory_kill(struct cause *cause, uint32_t host, int64_t limit_mi
              "%lld MiB",
              task->places->list[host].host.name, (long long)limit_mib);
     task_warn(task, task->result->memory_kill);
+    if (getenv("SLURM_JOB_ID") && task_host(task, &task->places->list[host])->is_local)
+        task_warn(task, "if that process ran in the job's batch step, Slurm ends the job as "
+                        "OUT_OF_MEMORY even if the task completes, and no job with `afterok' "
+                        "starts. `onward srun' runs the ranks in a step of their own");
 }
 
 /* Once the incarnation has its outcome, the launcher itself kills the ranks. */

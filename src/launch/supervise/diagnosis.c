@@ -1,6 +1,8 @@
 /* diagnosis.c - see diagnosis.h. */
 #include "launch/supervise/diagnosis.h"
 
+#include <signal.h>
+
 #include "base/outage.h"
 #include "base/say.h"
 #include "launch/follow/event.h"
@@ -18,8 +20,10 @@ static uint64_t sign(const char *ended, const char *error)
 static void take(struct diagnosis *diagnosis, const char *ended, const char *error)
 {
     struct notice end = notice_read_end(ended);
-    *diagnosis = (struct diagnosis){
-        .is_taken = true, .is_own = notice_is_own_end(&end), .signature = sign(ended, error)};
+    *diagnosis = (struct diagnosis){.is_taken = true,
+                                    .is_own = notice_is_own_end(&end),
+                                    .signature = sign(ended, error),
+                                    .has_bus_error = end.signal == SIGBUS};
 }
 
 /* A resident program reports its exceptions by itself, and the members end the task for them. */
@@ -106,7 +110,9 @@ struct program_failure diagnosis_make(const struct diagnosis *diagnosis,
     const struct task *task = monitor->task;
     const struct process_exit *culprit = &monitor->detector.culprit;
     struct diagnosis found = *diagnosis;
-    int error = found.is_of_rank ? found.errno_value : find_printed_error(monitor);
+    int error = found.has_bus_error ? EIO
+                : found.is_of_rank  ? found.errno_value
+                                    : find_printed_error(monitor);
     if (!found.is_of_rank && !task->supervisor.run.progress.has_lineup)
         found = find_in_setup(monitor, error);
     else if (!found.is_taken && culprit->ended_s > 0 && culprit->notice.request == NOTICE_ABORT)

@@ -14,7 +14,8 @@ struct diagnosis {
     bool is_of_device; /* The error speaks of a GPU, of memory, or of a helper's death. */
     bool is_seconded;  /* A rank on another host has had the same error, so no host explains it. */
     char host[RUNDIR_HOST_BYTES];
-    int exit_status; /* 0: unknown, or a signal */
+    int exit_status;    /* 0: unknown, or a signal */
+    bool has_bus_error; /* A mapped file that cannot be read gives SIGBUS, and no errno. */
     int errno_value;
     int64_t step;
     uint64_t signature; /* is equal for failures that are alike, on whichever rank */

@@ -293,10 +293,10 @@ void health_look(struct health *health)
     }
 }
 
-void health_note_hang(struct health *health, int32_t pid)
+void health_note_hang(struct health *health, uint32_t member)
 {
     char key[KEY_BYTES];
-    snprintf(key, sizeof key, "hang %d", pid);
+    snprintf(key, sizeof key, "hang %u", member);
     remember(health, key, json_true());
 }
 
@@ -386,7 +386,7 @@ static enum evidence_kind weigh_loss(struct health *health, const json_t *lost, 
 {
     char key[KEY_BYTES];
     const char *ended = event_text(lost, "ended");
-    snprintf(key, sizeof key, "hang %lld", event_number(lost, "pid"));
+    snprintf(key, sizeof key, "hang %lld", event_number(lost, "member"));
     if (json_object_del(health->explained, key) == 0) {
         snprintf(text, text_bytes, "%s hung", message_text(MESSAGE_A_WORKER));
         return EVIDENCE_FAILURE;

@@ -40,8 +40,8 @@ void health_see_event(struct health *health, const json_t *event);
 void health_acquit(struct health *health);
 /* Drops the evidence against each host that is marked. */
 void health_release(struct health *health, const bool *is_marked);
-/* The loss of this process will count as a hang. */
-void health_note_hang(struct health *health, int32_t pid);
+/* The next loss of this member will count as a hang. */
+void health_note_hang(struct health *health, uint32_t member);
 /* Counts a little against a host that has stopped answering. `event` has the step, or is NULL. */
 void health_note_lost_host(struct health *health, const char *host, const json_t *event);
 /* A host that twice loses mpirun's daemon, and yet answers the sweep, is quarantined. A lossy link

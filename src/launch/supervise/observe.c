@@ -157,6 +157,9 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
         value = script_news_take(&s->cause.script, task, message, cause_sees_outage(&s->cause));
     else if (!strcmp(kind, "rank_end") && is_running)
         cause_take_rank_end(&s->cause, message);
+    else if (!strcmp(kind, "timeout") && is_running)
+        beats_note_timeout(s->monitor.detector.beats, (double)event_number(message, "waited_s"),
+                           clock_now_s());
     else if (!strcmp(kind, "processes") && is_running)
         detector_take_processes(&s->monitor.detector, message);
     else if (json_is_true(json_object_get(message, "minority")) &&

@@ -105,10 +105,10 @@ static bool is_alive(void *context, const char *name)
            supervisor_hears(&task->supervisor, task_host(task, place));
 }
 
-static void note_hang(void *context, int32_t pid)
+static void note_hang(void *context, uint32_t member)
 {
     struct supervision *s = context;
-    health_note_hang(&s->health, pid);
+    health_note_hang(&s->health, member);
 }
 
 static int open_detector(struct supervision *s, struct error *error)

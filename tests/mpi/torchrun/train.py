@@ -4,7 +4,8 @@ kill.N, raise.N, hang.N, stop.N and change.N strike rank 1 once in step N. Steps
 the file slow on, and the setup takes the seconds in the file setup. Step N waits until wait.N is gone.
 Rank 1 alone waits at the end of step N until lag.N is gone. A rank that waits for CUE creates reached.CUE.
 A host raises from the step in the file sick.HOST on. The file other, which change.N leaves, gives
-later starts another loss.
+later starts another loss. With stuck.N, the rank on host n1 hangs once in step N, and the other one aborts
+after some seconds, as NCCL's watchdog makes it.
 """
 import hashlib
 import os
@@ -38,6 +39,12 @@ def obey(step, rank):
             if cue != "raise":
                 os.kill(os.getpid(), signal.SIGSTOP if cue == "stop" else signal.SIGKILL)
             raise RuntimeError("a read has failed")
+    if os.path.exists(f"{CUES}/stuck.{step}"):
+        time.sleep(10)
+        if os.uname().nodename != "n1":
+            os.remove(f"{CUES}/stuck.{step}")
+            os.abort()
+        time.sleep(3600)
     await_removal(f"wait.{step}")
     time.sleep(float(os.environ.get("PAUSE_S", 0)))
     sick = f"{CUES}/sick.{os.uname().nodename}"

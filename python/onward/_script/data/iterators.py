@@ -82,7 +82,7 @@ class Iterators:
         self.met: List[Any] = [0, {}]  # a step, and its newest ordinal for each name. This is state.
         self.loaders = Loaders(self._fetch, self._open, note_batch, note_indices, name_unsaved)
         self.threads = Threads(lambda line, get: self.pull([self._record(line)], get, False), show_life,
-                               lambda: self.loaders.settle(show_life))
+                               lambda: self.loaders.settle(show_life), lambda each: self.is_of_baseline(each))
         self.pending: List[Callable[[], Any]] = []  # to call once the variables are loaded
         self.is_of_baseline: Callable[[Any], Any] = lambda _: None
         self._records: Dict[int, Record] = {}

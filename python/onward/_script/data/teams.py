@@ -19,7 +19,8 @@ from typing import Any, Callable, Deque, Dict, List, Optional, Set, Tuple
 from torch.utils.data import _utils
 
 from .. import guard, place
-from .worker import NEWS, News, Order, Reply, as_bytes, as_tensor
+from .packing import as_bytes, as_tensor
+from .worker import NEWS, News, Order, Reply
 
 MOST_AHEAD = 4  # A wrapper that holds more batches may be a buffer that shuffles.
 _MOST_ORDERS = 1 << 16

@@ -2,10 +2,12 @@
 
 A *job* is work that begins during the training and ends, such as a checkpoint in the background. A copy waits
 for it. A *producer* fills a queue for the loop: iterators.py takes its items again, like those of a stream. A
-*servant* waits for items from the loop, and its variables are copied while it waits.
+*servant* waits for items from the loop, and its variables are copied while it waits. A *watcher* is a
+thread of the setup that works by the clock, and carries nothing from one turn of its loop to the next.
 """
 import concurrent.futures.thread
 import functools
+import io
 import queue
 import sys
 import threading
@@ -14,7 +16,9 @@ import weakref
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from ..._variables.ownership import is_own_file
+from ..._variables.rules import Kind, kind_of
 from .. import guard, place
+from ..control_flow import ControlFlow
 
 _LOOK_S = 0.002
 _SERVICE_S = 3.0  # A daemon or a thread of the setup that is busy for longer is taken to be endless.
@@ -45,12 +49,31 @@ def _find_wait(frames: List[Any]) -> Optional[str]:
     return name if (name == "get" and waited.empty() or name == "put" and waited.full()) else None
 
 
+@functools.lru_cache(256)
+def _study(code: Any, f_lasti: int) -> Tuple[bool, bool, Dict[str, bool]]:
+    flow = ControlFlow(code)
+    return flow.is_in_loop(f_lasti), flow.hides_position(f_lasti), flow.list_live(f_lasti)
+
+
+def _is_watcher(frames: List[Any], is_copied: Callable[[Any], Any]) -> bool:
+    """A new start has the same thread. Its files and the script's variables come back by themselves."""
+    own = _own(frames)
+    if any(each.f_code.co_filename != threading.__file__ for each in frames if each not in own):
+        return False
+    studies = [_study(each.f_code, each.f_lasti) for each in own]
+    values = [each.f_locals.get(name) for each, study in zip(own, studies) for name in study[2]]
+    return any(is_in_loop for is_in_loop, _, _ in studies) \
+        and not any(hides or any(live.values()) for _, hides, live in studies) \
+        and all(kind_of(type(each)) in (Kind.VALUE, Kind.ALONE) or isinstance(each, io.IOBase)
+                or is_copied(each) for each in values)
+
+
 class Threads:
     """`pull(queue, get)` has to call get(), for an item that a producer has made."""
 
     def __init__(self, pull: Callable[[Any, Callable[[], Any]], Any], show_life: Callable[[], None],
-                 settle_workers: Callable[[], None]) -> None:
-        self._show_life, self._settle_workers = show_life, settle_workers
+                 settle_workers: Callable[[], None], is_copied: Callable[[Any], Any]) -> None:
+        self._show_life, self._settle_workers, self._is_copied = show_life, settle_workers, is_copied
         self._futures: Any = weakref.WeakSet()
         self._of_setup: Any = weakref.WeakSet()
         self._busy_since_s: Any = weakref.WeakKeyDictionary()  # of the threads and futures
@@ -123,10 +146,10 @@ class Threads:
                 found.append((thread, frames))
         return found
 
-    def _list_busy(self) -> Dict[Any, str]:
+    def _list_busy(self, is_copied: Callable[[Any], Any]) -> Dict[Any, str]:
         busy = {each: "a task of an executor" for each in list(self._futures) if not each.done()}
         for thread, frames in self._list_threads():
-            if not _find_wait(frames):
+            if not (_find_wait(frames) or thread in self._of_setup and _is_watcher(frames, is_copied)):
                 code = (_own(frames) or frames or [sys._getframe()])[-1].f_code
                 busy[thread] = f"the thread {thread.name} ({code.co_filename}:{code.co_firstlineno})"
         return busy
@@ -137,8 +160,9 @@ class Threads:
         Without `has_jobs` it waits only for the threads of the setup.
         """
         self._settle_workers()
+        is_copied = self._is_copied if has_jobs else lambda _: True  # The baseline is yet to come.
         for _ in range(round(2 * _JOB_S / _LOOK_S)):
-            busy = {each: name for each, name in self._list_busy().items()
+            busy = {each: name for each, name in self._list_busy(is_copied).items()
                     if has_jobs or each in self._of_setup}
             now_s = time.monotonic()
             for each in list(self._busy_since_s.keys() - busy.keys()):

@@ -1,12 +1,9 @@
 """Runs in a loading process: sends snapshots of its random numbers and its dataset, and loads one.
 
 teams.py is the rank's side, and has the words. Unpickling an Order puts this file's code in place.
-
-Shared memory belongs to the rank's state. No snapshot has it, since loading one would change it for all.
 """
 import contextlib
 import functools
-import json
 import pickle
 import sys
 import time
@@ -15,20 +12,19 @@ from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 import torch
 from torch.utils.data import _utils
 
-from ..._variables import compiled, settings, sharing
+from ..._variables import compiled, sharing
 from ..._variables.baseline import Baseline
-from ..._variables.capture import Capture
-from ..._variables.memory import as_buffer, count_changes
+from ..._variables.memory import count_changes
 from ..._variables.ownership import own_modules
-from ..._variables.restore import Restore
 from ..._variables.rules import Kind
-from ..._variables.sight import Sight, undisturbed
+from ..._variables.sight import undisturbed
 from .. import guard
-from . import generators
+from . import generators, packing
+from .packing import as_bytes, as_tensor
 
 NEWS = -2  # in place of a batch's number, for a message to the rank
 _LEAST_GAP_S, _SNAPSHOT_SHARE = 0.5, 0.01  # of a worker's time
-_CONSTANT_BYTES, _MOST_BYTES = 1 << 20, 1 << 28
+_CONSTANT_BYTES = 1 << 20
 _MOST_WATCHED = 64
 
 
@@ -66,18 +62,16 @@ class News:
         self.worker, self.topic, self.parts = worker, topic, parts
 
 
-class _WorkerSight(Sight):
-    """A worker must not read all of its data for each snapshot, nor load what other processes share."""
+class _WorkerSight(packing.ChildSight):
+    """A worker must not read all of its data for each snapshot."""
     has_constant_items = True
 
     def kind(self, value: Any, is_new: bool = False) -> Kind:
         kind = super().kind(value, is_new)
-        if kind is Kind.CALLS and sharing.is_shared(value):
-            return Kind.ALONE
         if kind not in (Kind.TENSOR, Kind.ARRAY) or is_new:
             return kind
-        is_shared = value.is_cuda or value.is_shared() if kind is Kind.TENSOR else not value.flags.owndata
-        return Kind.ALONE if is_shared or value.nbytes > _CONSTANT_BYTES else kind
+        is_view = kind is Kind.ARRAY and not value.flags.owndata
+        return Kind.ALONE if is_view or value.nbytes > _CONSTANT_BYTES else kind
 
 
 def _is_root(value: Any) -> bool:
@@ -131,32 +125,16 @@ class _Worker:
     def _take_snapshot(self) -> Optional[bytes]:
         """Without a snapshot, a new start loads all batches since the one before."""
         begin_s, snapshot = time.monotonic(), None
-        with contextlib.suppress(Exception), undisturbed():
-            capture = Capture(self._baseline, lambda _: None, False)
-            tree = capture.run({}, generators.read(generators.on_host()))
-            tree["compiled"] = capture.node({name: row.get() for name, row in settings.GENERATORS.items()
-                                             if "numba" in sys.modules})
-            sizes = list(map(len, capture.blobs))
-            if not capture.uncopyable and sum(sizes) <= _MOST_BYTES:
-                text = json.dumps([tree, sizes]).encode()
-                snapshot = b"".join([text, b"\0", *map(as_bytes, capture.blobs)])
+        with contextlib.suppress(Exception):
+            snapshot = packing.pack(self._baseline, {})[0]
         self._draws = generators.checksum()
         self._due_s = time.monotonic() + max(_LEAST_GAP_S, (time.monotonic() - begin_s) / _SNAPSHOT_SHARE)
         return snapshot
 
     def _load(self, snapshot: Optional[bytes]) -> None:
-        text, _, data = (snapshot or self._beginning or b"").partition(b"\0")
-        if not text:
-            return
-        tree, sizes = json.loads(text)
-        blobs = [each.clone() for each in as_tensor(data).split(sizes)] if sizes else []
-        with undisturbed():
-            restore = Restore(self._baseline, tree, blobs.__getitem__)
-            restore.load_memories(is_strict=False)
-            restore.load_objects({})
-            generators.write(generators.on_host(), restore.value(tree["extra"]))
-            for name, state in (restore.value(tree.get("compiled")) or {}).items():
-                settings.GENERATORS[name].put(state)
+        snapshot = snapshot or self._beginning
+        if snapshot:
+            packing.load(self._baseline, snapshot, {})
 
     def obey(self, fetcher: Any, order: Order) -> None:
         is_stream = hasattr(fetcher, "dataset_iter")
@@ -209,14 +187,6 @@ class _Worker:
             if self._is_stateful and (draws := _read_draws()) != self._told_draws:
                 self._told_draws = draws
                 self._tell("draws", _read_loop()["idx"], draws)
-
-
-def as_bytes(data: Any) -> bytes:
-    return bytes(as_buffer(data))
-
-
-def as_tensor(data: bytes) -> Any:
-    return torch.frombuffer(bytearray(data), dtype=torch.uint8) if data else torch.empty(0, dtype=torch.uint8)
 
 
 _PLAIN_FETCHES = {kind: kind.fetch

@@ -13,7 +13,7 @@ import json
 import os
 import sys
 import weakref
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
 from ..._runtime import first_versions
 from .. import guard
@@ -117,6 +117,15 @@ def list_foreign() -> Dict[str, int]:
     databases = tuple(sqlite.paths)
     return {path: size for path, size in foreign.list_sizes(list(_buffered)).items()
             if not path.startswith(databases)}
+
+
+def list_open() -> Set[str]:
+    """Returns the paths of the files that Python has open for writing."""
+    found = set()
+    for holder in list(_buffered):
+        with contextlib.suppress(AttributeError, ValueError, OSError):
+            found.add(libfiles.path_of(holder.fileno()))
+    return found
 
 
 def use_keeper(address: str) -> None:

@@ -1,0 +1,147 @@
+"""Lets a person's edit take effect where the saved state would overrule it (doc/users/reference/edits.md)."""
+import contextlib
+import gc
+import os
+import weakref
+import zlib
+from typing import Any, Dict, List, Optional
+
+import torch
+
+from . import files, guard
+
+_MOST_OPTIMIZERS, _MOST_FILES, _MOST_FILE_BYTES = 64, 64, 1 << 20
+
+
+def _list_groups(optimizer: Any) -> List[Dict[str, Any]]:
+    return list(getattr(optimizer, "param_groups", None) or ())
+
+
+def _list_schedules(optimizer: Any) -> List[Any]:
+    kinds = (torch.optim.lr_scheduler.LRScheduler, torch.optim.lr_scheduler.ReduceLROnPlateau)
+    return [each for each in gc.get_objects()
+            if issubclass(type(each), kinds) and vars(each).get("optimizer") is optimizer]
+
+
+def _rebase(optimizer: Any, index: int, old: float, new: float) -> None:
+    """Most schedules multiply the last rate. A cosine multiplies its distance from the floor."""
+    group, schedules = _list_groups(optimizer)[index], _list_schedules(optimizer)
+    floor = max((vars(each).get("eta_min", 0) for each in schedules if each.last_epoch > 0), default=0)
+    if group["lr"] != new and old != floor:  # A rate that the training has not changed is new already.
+        group["lr"] = new if group["lr"] == old else \
+            floor + (group["lr"] - floor) * (new - floor) / (old - floor)
+    if group.get("initial_lr") == old:
+        group["initial_lr"] = new
+    for named in map(vars, schedules):
+        for name, rate in (("base_lrs", new), ("_last_lr", group["lr"])):
+            if index < len(named.get(name, ())):
+                named[name][index] = rate
+
+
+class Rates:
+    """Knows the *base rates* that the script has given to its optimizers.
+
+    An optimizer is known by the step of its first update, and by its number among the first updates of that
+    step. A new start makes some optimizers at other steps than the first start, and those match none.
+    """
+
+    def __init__(self, count_steps: Any) -> None:
+        self.saved: Dict[str, List[Optional[float]]] = {}  # goes into each manifest
+        self._count_steps = count_steps
+        self._given: Any = weakref.WeakKeyDictionary()  # the rate of each group, as it was added
+        self._updated: Dict[str, Any] = {}
+        guard.SAVING.replace(torch.optim.Optimizer, "add_param_group", self._add_group)
+
+    def _add_group(self, plain: Any, optimizer: Any, *arguments: Any, **options: Any) -> None:
+        plain(optimizer, *arguments, **options)
+        self._given.setdefault(optimizer, []).extend(each.get("lr") for each in _list_groups(optimizer)[-1:])
+
+    def note_update(self, optimizer: Any) -> None:
+        given = self._given.pop(optimizer, None)
+        if given is None:
+            return
+        step = f"{self._count_steps()}/"
+        key = step + str(sum(each.startswith(step) for each in self.saved))
+        bases = [group.get("initial_lr", rate) for group, rate in zip(_list_groups(optimizer), given)]
+        self.saved[key] = [each if isinstance(each, (int, float)) else None for each in bases]
+        self._updated[key] = weakref.ref(optimizer)
+        for old in [each for each, weak in self._updated.items() if weak() is None][:-_MOST_OPTIMIZERS]:
+            del self.saved[old], self._updated[old]
+
+    def take_edits(self, saved: Dict[str, List[Optional[float]]]) -> List[str]:
+        """Call this once the state is loaded. Returns a text for each rate that the person has edited."""
+        texts = []
+        for key, olds in saved.items():
+            optimizer = self._updated[key]() if key in self._updated else None
+            news = self.saved[key][:len(_list_groups(optimizer))] if optimizer else []
+            for index, (old, new) in enumerate(zip(olds, news)):
+                if old and new is not None and old != new:
+                    _rebase(optimizer, index, old, new)
+                    texts.append(f"the learning rate {old:.6g} has been edited to {new:.6g}, so the task "
+                                 f"goes on with the rate {_list_groups(optimizer)[index]['lr']:.6g}")
+        return texts
+
+
+def _read(path: str) -> Optional[bytes]:
+    with contextlib.suppress(OSError):
+        if os.path.isfile(path) and os.path.getsize(path) <= _MOST_FILE_BYTES:
+            with open(path, "rb") as file:
+                return file.read()
+    return None
+
+
+class SetupFiles:
+    """Knows the small files that the setup has written, such as a config.json.
+
+    A repeated setup changes no file. But after an edit, a file that only the setup writes has to be its own.
+    """
+
+    def __init__(self) -> None:
+        self.saved: Dict[str, int] = {}  # the checksums, which go into each manifest
+        self._written: Dict[str, bytes] = {}
+
+    def end_setup(self, keeps_bytes: bool) -> None:
+        """Call this before the first gradient, since the files of step 1 belong to the training."""
+        open_paths = files.list_open()
+        for path in [each for each in files.written() if each not in open_paths][:_MOST_FILES]:
+            if (data := _read(path)) is not None:
+                self.saved[path] = zlib.crc32(data)
+                self._written.update({path: data} if keeps_bytes else {})
+
+    def take_edits(self, saved: Dict[str, int]) -> None:
+        """Call this once the files are real. One that has changed since the setup stays as it is."""
+        for path, data in self._written.items():
+            real = _read(path)
+            is_new = path not in saved and not os.path.lexists(path)
+            if is_new or real is not None and real != data and zlib.crc32(real) == saved.get(path):
+                os.makedirs(os.path.dirname(path), exist_ok=True)
+                with open(path, "wb") as file:
+                    file.write(data)
+        self._written = {}
+
+
+class Edits:
+    """`start` is the Start of this rank. A person's start begins a new *edition* of the task's inputs."""
+
+    def __init__(self, start: Any, count_steps: Any) -> None:
+        self.rates, self._files, self._start = Rates(count_steps), SetupFiles(), start
+        self._may_be_edited = bool(start.manifest) and \
+            start.manifest.get("edition", start.edition) != start.edition
+        self.has_new_rate = False
+
+    @guard.FILES.guarded
+    def end_setup(self) -> None:
+        self._files.end_setup(self._may_be_edited)
+
+    def describe(self) -> Dict[str, Any]:
+        return {"edition": self._start.edition, "rates": self.rates.saved, "setup_files": self._files.saved}
+
+    def take(self, manifest: Dict[str, Any]) -> None:
+        """Call this once the state is loaded."""
+        if not self._may_be_edited:
+            self._files.saved = manifest.get("setup_files", {})
+            return
+        for text in self.rates.take_edits(manifest["rates"]):
+            self.has_new_rate = True
+            self._start.warn(text)
+        self._files.take_edits(manifest["setup_files"])
