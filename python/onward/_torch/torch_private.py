@@ -230,7 +230,8 @@ def _find_caller_of_step_hooks() -> Any:
 
 
 def _calls_step_hooks(function: Any) -> bool:
-    return getattr(function, "__code__", None) is _find_caller_of_step_hooks()
+    """A function that a restore has made has code that is equal to the original's, and not the same."""
+    return getattr(function, "__code__", None) == _find_caller_of_step_hooks()
 
 
 def has_lost_step_hooks(optimizer: Any) -> bool:
