@@ -124,7 +124,8 @@ def helpers():
         connection = listener.accept()[0] if form == "socket" else None
     model, optimizer = begin()
     for _ in range(8):
-        print(update(model, optimizer, torch.randn(4, 4)), file=open(uploader.stdin.fileno(), "w", closefd=False))
+        print(update(model, optimizer, torch.randn(4, 4)),
+              file=open(uploader.stdin.fileno(), "w", closefd=False))
     stop.set(), monitor.kill(), uploader.kill(), server.kill()
     return model, bool(connection)
 

@@ -137,7 +137,8 @@ def test_hidden_state_is_named_and_found_out(task):
     made, _, first = begun(task, "hidden_state")
     assert len(first.warnings) == 1 and "digest changes, and onward cannot copy" in first.warnings[0]
     assert made.start(20).is_refused
-    made.snapshots[20] = made.snapshots[20].replace(b'"lacks":', b'"_____":')  # as an earlier release saved it
+    # An earlier release did not save what a copy lacks.
+    made.snapshots[20] = made.snapshots[20].replace(b'"lacks":', b'"_____":')
     assert "does not repeat step 21: its loss" in made.start(20).difference
 
 

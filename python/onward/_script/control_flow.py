@@ -92,7 +92,8 @@ class ControlFlow:
         return sum(offset in self._find_cycles(top, self._entrances[top]) for top in tops)
 
     def hides_position(self, f_lasti: int) -> bool:
-        """Whether an iterator that no variable holds may have counted. `for x in iter(call, None)` has not."""
+        """Whether an iterator that no variable holds may have counted. `for x in iter(call, None)` has not.
+        """
         is_at_top = self._find_instruction(f_lasti) in self._entrances
         return self.count_for_loops(f_lasti) > 0 or is_at_top and not self._names.isdisjoint(_COUNTING)
 
@@ -116,6 +117,6 @@ def is_dead(code: types.CodeType, f_lasti: int, variable: str) -> bool:
     """Whether a running function or module will assign its variable before anything reads it."""
     is_local = variable in code.co_varnames and variable not in code.co_cellvars
     is_of_module = code.co_name == "<module>" and not any(
-        variable in global_names(each) for each in code.co_consts if type(each) is types.CodeType)
+        variable in global_names(each) for each in code.co_consts if isinstance(each, types.CodeType))
     return (is_local or is_of_module) and global_names(code).isdisjoint(_PEEKING) \
         and variable not in ControlFlow(code).list_live(f_lasti)

@@ -215,7 +215,8 @@ class Saver:
         generators = [f"the generator with the loop {loop.site} trains by turns with another loop"
                       for loop in self._place.suspended if loop.first_step_turn is not None]
         return [*(f"{each} keeps running beside the training, and onward cannot copy where it is. A thread "
-                  "comes back if it only fills a queue.Queue for the loop, or waits on one" for each in threads),
+                  "comes back if it only fills a queue.Queue for the loop, or waits on one"
+                  for each in threads),
                 *(f"{each}, and onward cannot copy where it is. Move its variables into an object"
                   for each in generators)]
 

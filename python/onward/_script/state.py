@@ -111,7 +111,8 @@ class State:
                  "counts": {"step": self._iterators.step, "met": self._iterators.met,
                             "trackers": self._start.trackers.counts},
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
-                 "raised": loop.raised, "handed": [each.handed and each.handed.items for each in loop.place.stack]}
+                 "raised": loop.raised,
+                 "handed": [each.handed and each.handed.items for each in loop.place.stack]}
         capture.replayed = functools.partial(self._iterators.list_replayed, loop.place.stack)
         tree = capture.run(self._scopes(functions), extra)
         if capture.blind:

@@ -205,10 +205,10 @@ class Steps:
         self._go(Event.FIRST_STEP)
         self._start.end_setup()
         with undisturbed():
-            self._state.baseline = self._walk()
+            baseline = self._state.baseline = self._walk()
             if self._drill:
-                self._drill.note_first_step(self._state.baseline)
-            old, self._outline = self._outline, outline.make(self._state.baseline)
+                self._drill.note_first_step(baseline)
+            old, self._outline = self._outline, outline.make(baseline)
         with guard.CHECK:
             if self._repeated_first:
                 self._judge.compare_first_step(Fingerprint(*self._first or ()), self._repeated_first,

@@ -54,9 +54,11 @@ def _is_connected(family: List[int]) -> bool:
         with contextlib.suppress(OSError):
             if stat.S_ISSOCK(status.st_mode):
                 with socket.socket(fileno=os.dup(int(name))) as each:
-                    if struct.unpack("i", each.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 4))[0] in family:
+                    peer, = struct.unpack("i", each.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 4))
+                    if peer in family:
                         return True
-    return any(inode in own and ends.get((remote, local)) in theirs for (local, remote), inode in ends.items())
+    return any(inode in own and ends.get((remote, local)) in theirs
+               for (local, remote), inode in ends.items())
 
 
 def _shares_memory(pid: int) -> bool:
@@ -114,6 +116,7 @@ def complain_of_process(process: Any, is_young: bool) -> Optional[str]:
     if not line:
         return RUNNING
     line.snapshot, reason = line.ask("save")
-    if not reason or not is_young and _is_helper(process.pid, "listens" in line.habits, "speaks" in line.habits):
+    if not reason or not is_young and _is_helper(
+            process.pid, "listens" in line.habits, "speaks" in line.habits):
         return None
     return f"{RUNNING}, since {reason}"

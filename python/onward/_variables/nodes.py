@@ -138,7 +138,8 @@ class Nodes:
         variable, path, stores = self._stores() if self._is_complete else ("", "", [])
         lines = sorted({each.line for each in stores})[-3:]
         self.uncopyable[name or "a variable"] = Omission(
-            kind, why.replace("{kind}", kind), self._root()[0], variable, f"{path}:{', '.join(map(str, lines))}"
+            kind, why.replace("{kind}", kind), self._root()[0], variable,
+            f"{path}:{', '.join(map(str, lines))}"
             if lines else "", value if not self._baseline.find(value) and is_at_work(value) else None,
             why != _UNMADE)
         return ["keep", name_class(type(value))] if self._is_complete else KEEP

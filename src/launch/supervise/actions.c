@@ -1,4 +1,5 @@
 /* actions.c - carries out what the supervisor has decided. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -402,6 +403,10 @@ static void tell_outage(struct supervision *s, uint32_t pause_s, bool is_new)
     json_decref(extra);
     if (is_new)
         task_say(&s->task, "onward: %s", text);
+    /* Unlike most outages, this one lasts until the user acts. */
+    if (is_new && (s->cause.errno_value == ENOSPC || s->cause.errno_value == EDQUOT))
+        task_say(&s->task, "warning: %s: waiting at most %s for room",
+                 strerror(s->cause.errno_value), limit);
     show_waiting(s, text, is_new);
 }
 

@@ -10,7 +10,8 @@ import time
 import torch
 
 CUES = os.environ["CUES"]
-child = subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) if "child" in sys.argv else None
+child = subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) \
+    if "child" in sys.argv else None
 with open("config") as config:
     goal = float(config.read())
 weight = torch.zeros(1, requires_grad=True)

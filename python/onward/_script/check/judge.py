@@ -86,11 +86,12 @@ class Judge:
         """Nothing has been restored yet. So the setup has made other data, or the script varies by itself.
         `other_value` tells of a difference in the outline."""
         found = find_differences(old, new)
-        if _has_other_data(old, new, _OTHER_KERNELS if self._may_change_kernels() else _ROUNDED_DATA, bool(other_value)):
+        rounding = _OTHER_KERNELS if self._may_change_kernels() else _ROUNDED_DATA
+        if _has_other_data(old, new, rounding, bool(other_value)):
             if other_value or self._repeats_first_step(old, new):
                 self._start.doubts.refuse(
-                    "the script's first step differs from that of the saved training, as after a change of its "
-                    f"data, batch size, seed or loss: {other_value or next(iter(found.values()))}")
+                    "the script's first step differs from that of the saved training, as after a change of "
+                    f"its data, batch size, seed or loss: {other_value or next(iter(found.values()))}")
         else:
             notes.remove(self._first_attempt_path)
         self._varying = {each for aspect in found for each in (aspect, *_ASPECTS[aspect][2])}
@@ -122,9 +123,10 @@ class Judge:
 
     def end_repeating(self) -> None:
         """A script may compute its rate from the last one in its own code, where no edit reaches."""
-        if self._has_other_first_rate and self._repeated_rates and all(old == new for old, new in self._repeated_rates):
+        rates = self._repeated_rates
+        if self._has_other_first_rate and rates and all(old == new for old, new in rates):
             self._start.doubts.refuse("the script has another learning rate in its first step, but the saved "
-                                      f"state keeps the rate {self._repeated_rates[-1][0]:.6g}: that edit has no effect")
+                                      f"state keeps the rate {rates[-1][0]:.6g}: that edit has no effect")
 
     def compare(self, old: Fingerprint, new: Fingerprint) -> None:
         """Does not return after a suspicion or a proof."""
@@ -149,7 +151,8 @@ class Judge:
         elif self._start.doubts.are_accepted:
             self._give_up(difference)
         else:
-            self._suspect(old, new._replace(weights=self._collector.sum_weights() if is_exact else 0), difference)
+            weights = self._collector.sum_weights() if is_exact else 0
+            self._suspect(old, new._replace(weights=weights), difference)
         self.has_drifted |= bool(found or self._varying)
         if self._varying:
             self._varying.add("loss")
@@ -162,7 +165,8 @@ class Judge:
         self._give_up(f"{difference}. That proves no wrong restore, since {reason}. The task goes on")
 
     def _suspect(self, old: Fingerprint, new: Fingerprint, difference: str) -> None:
-        attempt = {"from": self._start.member.restored_step, "is_careful": self._facts["is_careful"], "new": new}
+        attempt = {"from": self._start.member.restored_step, "is_careful": self._facts["is_careful"],
+                   "new": new}
         before = notes.read(self._attempt_path)
         before = before if before and before["from"] == attempt["from"] and "new" in before else {}
         is_proof = bool(before) and _agree(old, Fingerprint(*before["new"]), new, self._varying - {"loss"})

@@ -26,7 +26,8 @@ def _await_feeders() -> bool:
     """A multiprocessing.Queue sends by a thread. Returns whether all such threads have sent their items."""
     end_s = time.monotonic() + _IDLE_S
     for each in threading.enumerate():
-        items, signal = getattr(each, "_args", ())[:2] if each.name == "QueueFeederThread" else (None, None)
+        arguments = vars(each).get("_args") if each.name == "QueueFeederThread" else None
+        items, signal = arguments[:2] if arguments else (None, None)
         while signal and each.is_alive() and (items or not signal._waiters):
             if time.monotonic() > end_s:
                 return False
@@ -39,7 +40,8 @@ def _has_unread(connection: Any) -> bool:
     if connection.closed:
         return False
     is_socket = stat.S_ISSOCK(os.fstat(connection.fileno()).st_mode)
-    return any(fcntl.ioctl(connection.fileno(), termios.TIOCOUTQ if is_socket else termios.FIONREAD, bytes(4)))
+    request = termios.TIOCOUTQ if is_socket else termios.FIONREAD
+    return any(fcntl.ioctl(connection.fileno(), request, bytes(4)))
 
 
 class Server:
@@ -49,8 +51,8 @@ class Server:
         global _served
         kind = type(connection)
         self._connection, self._process = connection, os.getpid()
-        self._receive, self._send = (_served._receive, _served._send) if _served else \
-            (kind._recv_bytes, kind._send_bytes)
+        self._receive: Any = _served._receive if _served else kind._recv_bytes
+        self._send: Any = _served._send if _served else kind._send_bytes
         self._told: Set[str] = set()
         self._sent_on: Dict[int, Any] = {}
         self._state: Any = None

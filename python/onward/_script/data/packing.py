@@ -24,7 +24,8 @@ class ChildSight(Sight):
     def kind(self, value: Any, is_new: bool = False) -> Kind:
         kind = super().kind(value, is_new)
         is_memory = kind is Kind.CALLS or kind in (Kind.TENSOR, Kind.ARRAY) and not is_new
-        return Kind.ALONE if is_memory and (sharing.is_shared(value) or kind is Kind.TENSOR and value.is_cuda) \
+        return Kind.ALONE \
+            if is_memory and (sharing.is_shared(value) or kind is Kind.TENSOR and value.is_cuda) \
             else kind
 
 
