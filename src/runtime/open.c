@@ -282,7 +282,7 @@ int onward_open_sized(MPI_Comm base, const struct onward_options *options, size_
 int onward_start(const struct onward_options *options, struct onward **result)
 {
     *result = NULL;
-    if (!options || options->size < RELEASED_OPTIONS_BYTES)
+    if (!options || options->size < offsetof(struct onward_options, size))
         return error_set(open_error(), ONWARD_ERR_ARGUMENT,
                          "onward_start: expected options of onward_options_create or "
                          "onward_options_init");

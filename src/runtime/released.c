@@ -1,21 +1,23 @@
-/* released.c - entry points for programs compiled with the first released onward.h. In that header,
- * struct onward_options ends after `service`, and no call passes its size.
+/* released.c - tells a program that was compiled with the onward.h of release 0.1 what to do.
  *
- * The current header defines onward_options_init and onward_open inline. The functions here
- * therefore have different C names but keep the old linker names. */
+ * That header passes no size of struct onward_options, so the library cannot read the struct. Since
+ * onward.h defines both functions inline, these have other names in C than for the linker. */
 #include "runtime/member/options.h"
 
-ONWARD_API void
-released_options_init(struct onward_options *options) __asm__("onward_options_init");
-ONWARD_API int released_open(MPI_Comm base, const struct onward_options *options,
+ONWARD_API void released_options_init(void *options) __asm__("onward_options_init");
+ONWARD_API int released_open(MPI_Comm base, const void *options,
                              struct onward **ow) __asm__("onward_open");
 
-void released_options_init(struct onward_options *options)
+void released_options_init(void *options)
 {
-    onward_options_init_sized(options, RELEASED_OPTIONS_BYTES);
+    (void)options;
 }
 
-int released_open(MPI_Comm base, const struct onward_options *options, struct onward **ow)
+int released_open(MPI_Comm base, const void *options, struct onward **ow)
 {
-    return onward_open_sized(base, options, RELEASED_OPTIONS_BYTES, ow);
+    (void)base, (void)options;
+    *ow = NULL;
+    return error_set(open_error(), ONWARD_ERR_ARGUMENT,
+                     "the program was compiled with the onward.h of release 0.1: compile it again "
+                     "with that of " ONWARD_VERSION);
 }

@@ -50,7 +50,6 @@ struct option_row {
     const char *preset;   /* $NAME of a variable that replaces the default; not with `key` */
     const char *key;      /* its field in task.yaml; a task keeps other options in options.yaml */
     const char *variable; /* hands the value to the programs */
-    const char *alias;
     char letter;
     bool needs_library; /* A plain program cannot follow the option. */
     bool zero_is_off;   /* 0 sets no variable, and satisfies a plain program. */
@@ -183,7 +182,7 @@ static const struct option_row rows[] = {
      FIELD(TYPE_HOSTS, hosts.list), .span = SPAN_TASK, .key = "hosts"},
     /* The hosts of the file last as those of --hosts do. */
     {"hostfile", "FILE", GROUP_HOSTS, "run on the hosts of FILE: NAME [slots=N], one a line",
-     FIELD(TYPE_HOSTS, hosts.file), .span = SPAN_COMMAND, .alias = "hosts-file"},
+     FIELD(TYPE_HOSTS, hosts.file), .span = SPAN_COMMAND},
     {"agent", "CMD", GROUP_HOSTS, "what runs a command on another host (default ssh)",
      FIELD(TYPE_TEXT, hosts.agent), .span = SPAN_TASK, .accepts = check_agent, .otherwise = "ssh",
      .key = "agent"},
@@ -618,18 +617,15 @@ static error_t parse_launch(int key, char *text, struct argp_state *state)
     return ARGP_ERR_UNKNOWN;
 }
 
-static struct argp_option argp_table[2 * ROW_COUNT + 1];
+static struct argp_option argp_table[ROW_COUNT + 1];
 
 /* Verbs name launch_argp in constant tables, and some read it before they parse. */
 __attribute__((constructor)) static void make_argp_table(void)
 {
     struct argp_option *next = argp_table;
-    for (const struct option_row *row = rows; row < rows + ROW_COUNT; row++) {
+    for (const struct option_row *row = rows; row < rows + ROW_COUNT; row++)
         *next++ =
             (struct argp_option){row->name, key_of(row), row->value, 0, row->help, (int)row->group};
-        if (row->alias)
-            *next++ = (struct argp_option){.name = row->alias, .flags = OPTION_ALIAS};
-    }
 }
 
 const struct argp launch_argp = {.options = argp_table, .parser = parse_launch};

@@ -259,13 +259,12 @@ static void take_evidence_file(struct supervision *s, const char *folder, const 
     json_decref(facts);
 }
 
-/* `onward drill' and the Python module of release 0.4 make no calls, and leave files in evidence/.
- * That module's records of exceptions, *.raised, must not count in a later run. */
+/* `onward drill' makes no calls, and leaves files in evidence/. A successor finds `rollback` there.
+ */
 static void read_evidence(struct supervision *s)
 {
     static const double every_s = 0.25;
     char path[PATH_MAX];
-    bool is_new_run = s->chores.evidence_s == 0 && s->task.settings->succession.won.term == 0;
     s->chores.evidence_s = clock_now_s() + every_s;
     int code =
         file_join(path, sizeof path, rundir_path(s->task.settings->rundir), "evidence", NULL);
@@ -273,10 +272,7 @@ static void read_evidence(struct supervision *s)
     if (!folder)
         return;
     for (const struct dirent *entry; (entry = file_next_entry(folder));)
-        if (is_new_run && ends_with(entry->d_name, ".raised"))
-            unlinkat(dirfd(folder), entry->d_name, 0);
-        else
-            take_evidence_file(s, path, entry->d_name);
+        take_evidence_file(s, path, entry->d_name);
     closedir(folder);
     guesses_log(s->task.settings->rundir, s->task.watch.status.step);
 }

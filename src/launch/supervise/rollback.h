@@ -3,8 +3,7 @@
  * Workers that have outvoted one of them call the launcher with that step. The later checkpoints
  * may be wrong, and a controller must not find them. So they are set aside between two starts of
  * mpirun, and then the call is answered. RUN/evidence/rollback holds the step meanwhile, for a
- * successor. The Python module of release 0.4 writes that file itself, and waits until it is gone.
- */
+ * successor. */
 #ifndef LAUNCH_ROLLBACK_H
 #define LAUNCH_ROLLBACK_H
 

@@ -135,10 +135,9 @@ int options_take(struct onward_options *options, const struct onward_options *gi
     struct onward_options scratch;
     size_t known = size < sizeof *options ? size : sizeof *options;
     fill_in(options);
-    /* A size of 0 means that onward_options_init was not called: take only the fields of the first
-     * release. */
-    if (known > RELEASED_OPTIONS_BYTES && given->size == 0)
-        known = RELEASED_OPTIONS_BYTES;
+    if (given->size == 0)
+        return error_set(error, ONWARD_ERR_ARGUMENT,
+                         "onward_open: expected options of onward_options_init");
     if (size > sizeof *options && !is_zero((const char *)given + known, size - known))
         return error_set(error, ONWARD_ERR_ARGUMENT,
                          "the program was compiled with a newer onward.h, and sets an option that "

@@ -6,9 +6,6 @@
 #include "core/controller.h"
 #include "onward.h"
 
-/* struct onward_options of the first released onward.h ends after `service`. */
-enum { RELEASED_OPTIONS_BYTES = offsetof(struct onward_options, size) };
-
 /* Copies the first `size` bytes of the program's options. Fields beyond them get their defaults.
  * Checks ranges and the environment, and applies ONWARD_STEPS. The strings stay the program's. */
 int options_take(struct onward_options *options, const struct onward_options *given, size_t size,

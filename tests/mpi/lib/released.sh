@@ -9,8 +9,8 @@ enter_release() { # NUMBER: moves into a copy of that release's folder, in which
     chmod -R u+w .
     grep -rIl '@HERE@' . | xargs sed -i "s#@HERE@#$work/$1#g"
 }
-compile_released() { # PROGRAM [LIBRARIES]: compiles PROGRAM.c with that release's headers, and links it with this build
+compile_released() { # PROGRAM [LIBRARIES]: compiles PROGRAM.c with the headers of its folder, or else of now, and links it with this build
     # shellcheck disable=SC2046,SC2086
-    ${CC:-cc} -std=gnu11 -I. "$1.c" -o "$1" -L"$libraries" -Wl,-rpath,"$libraries" ${2:--lonward} \
+    ${CC:-cc} -std=gnu11 -I. -I"$releases/../../../include" "$1.c" -o "$1" -L"$libraries" -Wl,-rpath,"$libraries" ${2:--lonward} \
         $(pkg-config --cflags --libs ompi-c) -lm 2>"$work/$1.log" || fail "$PWD/$1.c does not compile"
 }

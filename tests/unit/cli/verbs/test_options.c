@@ -116,8 +116,6 @@ START_TEST(takes_a_default_from_the_environment)
 }
 END_TEST
 
-static const char *const names_of_hostfile[] = {"--hostfile", "--hosts-file"};
-
 START_TEST(reads_a_file_of_hosts)
 {
     struct launch_options options;
@@ -126,7 +124,7 @@ START_TEST(reads_a_file_of_hosts)
     int fd = mkstemp(path);
     ck_assert_int_eq(write(fd, list, sizeof list - 1), sizeof list - 1);
     close(fd);
-    snprintf(text, sizeof text, "%s %s", names_of_hostfile[_i], path);
+    snprintf(text, sizeof text, "--hostfile %s", path);
     parse(text, &options);
     unlink(path);
     ck_assert_str_eq(options.hosts.list, "n0:2,n1");
@@ -470,7 +468,7 @@ int main(void)
     tcase_add_test(tests, leaves_what_is_not_given);
     tcase_add_test(tests, reads_places);
     tcase_add_test(tests, takes_a_default_from_the_environment);
-    LOOP(tests, reads_a_file_of_hosts, names_of_hostfile);
+    tcase_add_test(tests, reads_a_file_of_hosts);
     tcase_add_test(tests, reads_which_checkpoints_stay);
     tcase_add_test(tests, reads_how_often_work_is_verified);
     tcase_add_test(tests, has_a_sample_of_every_option);
