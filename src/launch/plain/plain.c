@@ -407,6 +407,14 @@ static bool has_rewritten_dump(const struct plain *plain)
     return *sum && !strcmp(sum, plain->newest_sum);
 }
 
+/* Nothing shows whether a program finds its restart files by itself, so the user has to say so. */
+static bool may_begin_anew(const struct plain *plain, int64_t newest_ns)
+{
+    const struct plain_settings *settings = plain->settings;
+    return plain->opened && newest_ns == 0 && !*settings->restart_file &&
+           !*settings->restart_command && !*settings->done_file && !*settings->final_statuses;
+}
+
 int64_t plain_account(struct plain *plain, double down_s, bool has_lost_host)
 {
     int64_t newest_ns = restart_file_newest_ns(&plain->files);
@@ -424,7 +432,8 @@ int64_t plain_account(struct plain *plain, double down_s, bool has_lost_host)
         plain->is_dump_whole = has_aborted;
     /* A program that calls MPI_Abort would do so again, unless a crash has cut its restart file. */
     bool may_be_cut = plain->has_older && !plain->is_dump_whole;
-    plain->is_final = (has_aborted && !is_new && !may_be_cut) ||
+    plain->lacks_restart_file = !has_aborted && may_begin_anew(plain, newest_ns);
+    plain->is_final = (has_aborted && !is_new && !may_be_cut) || plain->lacks_restart_file ||
                       exit_status_is_listed(status, plain->settings->final_statuses);
     if (is_new)
         plain->stale = 0;

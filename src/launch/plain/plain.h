@@ -29,14 +29,15 @@ struct plain {
     struct ranks ranks;
     char directory[PATH_MAX]; /* where the ranks write their reports */
     struct restart_files files;
-    char runs[PATH_MAX];    /* describes the command for the event log */
-    int status;             /* with which the last incarnation failed, or 0 */
-    int disk_errno;         /* errno of the last status write, or 0 */
-    bool opened;            /* all ranks have begun */
-    bool stops;             /* the program was asked to stop */
-    bool members_unwritten; /* members.json still describes an older incarnation */
-    bool is_final;          /* the program has failed on purpose, and is not started again */
-    bool no_room;           /* the completion record could not be written yet */
+    char runs[PATH_MAX];     /* describes the command for the event log */
+    int status;              /* with which the last incarnation failed, or 0 */
+    int disk_errno;          /* errno of the last status write, or 0 */
+    bool opened;             /* all ranks have begun */
+    bool stops;              /* the program was asked to stop */
+    bool members_unwritten;  /* members.json still describes an older incarnation */
+    bool is_final;           /* the program has failed on purpose, and is not started again */
+    bool lacks_restart_file; /* Another start would write on top of the program's outputs. */
+    bool no_room;            /* the completion record could not be written yet */
     double look_s, read_s, opened_s, stop_deadline_s;
     double terminate_s;  /* when the ranks get the SIGTERM of a stop */
     double ended_s;      /* when all ranks had ended, or mpirun had; 0: not yet */

@@ -598,6 +598,10 @@ static void conclude(struct cause *cause, enum task_ending ending)
     case ENDING_HOPELESS:
         if (cause->script.wish == WISH_END)
             end_result(task, 1, "failed", cause->text);
+        else if (cause->monitor->plain->lacks_restart_file)
+            fail(cause, cause->text,
+                 "it is not started again on top of its outputs, unless --restart-file names the "
+                 "files from which it goes on");
         else
             fail(cause, cause->text, "it is not started again");
         break;
