@@ -2,13 +2,13 @@
 #include "cli/drill/output_files.h"
 
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <stdarg.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/path_traits.h"
 #include "base/sandbox.h"
 #include "cli/drill/masked_text.h"
 #include "store/io/file.h"
@@ -186,7 +186,8 @@ static void each_file(struct walk *walk, const struct sandbox *sandbox, const ch
     DIR *directory = opendir(path);
     for (const struct dirent *entry; directory && (entry = file_next_entry(directory));) {
         if (snprintf(name, sizeof name, "%s/%s", folder, entry->d_name) >= (int)sizeof name ||
-            fnmatch("@(.|..|*.lock|__pycache__|wandb)", entry->d_name, FNM_EXTMATCH) == 0 ||
+            !strcmp(entry->d_name, ".") || !strcmp(entry->d_name, "..") ||
+            path_is(name, PATH_BYTECODE | PATH_OF_LIBRARY) ||
             fstatat(dirfd(directory), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0)
             continue;
         if (S_ISDIR(status.st_mode))

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/path_traits.h"
 #include "store/inputs/content.h"
 #include "store/io/hash.h"
 
@@ -62,8 +63,9 @@ static void descend(struct walk *walk, int depth)
         return;
     walk->directories++;
     for (const struct dirent *entry; !is_too_large(walk) && (entry = readdir(directory));) {
-        if (entry->d_name[0] == '.' || strcmp(entry->d_name, "__pycache__") == 0 ||
-            (size_t)snprintf(walk->path + length, room, "/%s", entry->d_name) >= room)
+        if (entry->d_name[0] == '.' ||
+            (size_t)snprintf(walk->path + length, room, "/%s", entry->d_name) >= room ||
+            path_is(walk->path + length, PATH_BYTECODE))
             continue;
         unsigned char type = type_of(entry, walk->path);
         walk->files += type == DT_REG;
