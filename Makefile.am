@@ -83,7 +83,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/reference/messages.md \
 	doc/users/reference/monitor.md \
 	doc/users/reference/mpirun.md \
-	doc/users/reference/older.md \
+	doc/users/reference/numpy.md \
 	doc/users/reference/python.md \
 	doc/users/reference/questions.md \
 	doc/users/reference/recipes.md \

@@ -6,7 +6,7 @@ import time
 import onward
 
 name = sys.argv[1]
-task = onward.Task(steps={"empty": 5000, "small": 300, "large": 15}[name], parts=4)
+task = onward.Task(steps={"empty": 5000, "small": 300, "large": 15}[name], parts=4, seed=0)
 ends = {}
 
 if name == "empty":
@@ -21,13 +21,15 @@ else:
     model = torch.nn.Sequential(*(layer for _ in range(depth)
                                   for layer in (torch.nn.Linear(width, width), torch.nn.Tanh())))
     optimizer = torch.optim.SGD(model.parameters(), lr=0.01)
-    batch = torch.randn(items, width)
-    for x in task.batches(lambda step, part: batch, model=model, optimizer=optimizer):
+    batch = torch.randn(4 * items, width)
+    task.keep(model=model, optimizer=optimizer)
+    for whole in task.steps([batch] * task.step_count):
         optimizer.zero_grad()
-        loss = model(x).square().mean()
-        loss.backward()
+        for x in task.split(whole):
+            loss = model(x).square().mean()
+            loss.backward()
+            task.metric("loss", loss.item())
         optimizer.step()
-        task.metric("loss", loss.item())
         ends[task.step] = time.perf_counter()
 
 if task.rank == 0:

@@ -30,12 +30,12 @@ class Classifier(L.LightningModule):
 
 def make_loader(count: int, shuffle: bool) -> DataLoader:
     x = torch.randn(count, 10)
-    return DataLoader(TensorDataset(x, x.argmax(1)), batch_size=100, shuffle=shuffle)
+    return DataLoader(TensorDataset(x, x.argmax(1)), batch_size=25, shuffle=shuffle)
 
 
 L.seed_everything(0, verbose=False)
 model = Classifier()
-trainer = L.Trainer(strategy=OnwardStrategy(), max_epochs=4, enable_progress_bar=False)
+trainer = L.Trainer(strategy=OnwardStrategy(ranks=4), max_epochs=4, enable_progress_bar=False)
 trainer.fit(model, make_loader(6000, shuffle=True), make_loader(1000, shuffle=False))
 if trainer.is_global_zero:
     digest = hashlib.sha256(b"".join(each.numpy().tobytes() for each in model.state_dict().values()))

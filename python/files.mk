@@ -1,17 +1,6 @@
 # The module onward: Python alone, below the directory where Python looks for modules.
 python_files = \
 	python/onward/__init__.py \
-	python/onward/_batches/__init__.py \
-	python/onward/_batches/buffers.py \
-	python/onward/_batches/data.py \
-	python/onward/_batches/ddp.py \
-	python/onward/_batches/endings.py \
-	python/onward/_batches/gradients.py \
-	python/onward/_batches/group.py \
-	python/onward/_batches/leftovers.py \
-	python/onward/_batches/loop.py \
-	python/onward/_batches/misuse.py \
-	python/onward/_batches/state.py \
 	python/onward/_data/__init__.py \
 	python/onward/_data/loaders.py \
 	python/onward/_data/ranks.py \
@@ -227,7 +216,6 @@ python_files = \
 	python/onward/lightning/refusals.py \
 	python/onward/lightning/steps.py \
 	python/onward/lightning/strategy.py \
-	python/onward/lightning/ways.py \
 	python/onward/lightning/writing.py \
 	python/onward/py.typed \
 	python/onward/pytorch_lightning.py \
@@ -260,22 +248,19 @@ python_files = \
 	python/onward/trainers/changes.py \
 	python/onward/trainers/finished.py \
 	python/onward/trainers/gathering.py \
-	python/onward/trainers/lookahead.py \
 	python/onward/trainers/private_names.py \
 	python/onward/trainers/process.py \
 	python/onward/trainers/proofs.py \
 	python/onward/trainers/session.py \
 	python/onward/trainers/sharding.py \
 	python/onward/trainers/trackers.py \
-	python/onward/trainers/trial.py \
 	python/onward/trainers/variables.py \
+	python/onward/trainers/wrapper.py \
 	python/onward/trainers/writer.py \
 	python/onward/transformers/__init__.py \
-	python/onward/transformers/batches.py \
 	python/onward/transformers/callbacks.py \
 	python/onward/transformers/effects.py \
 	python/onward/transformers/fsdp.py \
-	python/onward/transformers/parts.py \
 	python/onward/transformers/private.py \
 	python/onward/transformers/progress.py \
 	python/onward/transformers/rank_loaders.py \

@@ -4,7 +4,7 @@ import functools
 import os
 import sys
 import time
-from typing import (TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterable, Iterator, List, Optional,
+from typing import (TYPE_CHECKING, Any, Callable, Dict, Iterable, Iterator, List, NoReturn, Optional,
                     Sequence, SupportsFloat, Tuple, TypeVar, Union)
 
 from ._ranks.world import choose_size, without_torchrun, world
@@ -57,9 +57,14 @@ def is_below_launcher() -> bool:
     return False
 
 
+def is_launched() -> bool:
+    """Whether onward's launcher or mpirun has started this program."""
+    return any(name in os.environ for name in (library.PROGRAM_VARIABLE, *_LAUNCH_VARIABLES))
+
+
 def open_calls() -> library.Calls:
     """The relay of a resident program, the library in an MPI process, or else one worker alone."""
-    if any(name in os.environ for name in (library.PROGRAM_VARIABLE, *_LAUNCH_VARIABLES)):
+    if is_launched():
         _make_known()
         return _launched_calls()
     if "ONWARD_REPETITION" not in os.environ and is_below_launcher():
@@ -326,52 +331,9 @@ class Task(Member):
         else:
             super()._finish()
 
-    # ---- loops that repeat a step after a loss (doc/users/reference/older.md) -----------------------------
-    def batches(self, source: Union[Iterable[Any], Callable[..., Any]], **state: object) -> Iterator[Any]:
-        """The older loop, whose body runs once for each part. Prefer steps() and split().
+    def _refuse_removed(self, *_: object, **__: object) -> NoReturn:
+        raise RuntimeError("task.batches(), task.ddp() and task.no_sync() are gone; expected task.steps() "
+                           "and task.split() (doc/users/reference/python.md), or a script with its own "
+                           "DistributedDataParallel under `onward torchrun'")
 
-        Args:
-            source: A DataLoader; or load(step), which gives the whole batch of a step; or load(step, part).
-            state: All that changes from step to step.
-
-        Yields:
-            This worker's parts. The optimizer steps once a step, with the mean gradient of all parts.
-
-        Raises:
-            RuntimeError: The task has ranks, or a loop has begun already.
-        """
-        if self.runtime.phase != "start":
-            raise RuntimeError("task.batches() runs all steps of the task, and can be called once; for "
-                               "epochs, expected task.epochs() and task.steps() "
-                               "(doc/users/reference/python.md)")
-        if self.ranks:
-            raise RuntimeError("task.batches() does not support ranks; expected task.steps()")
-        if self._models:
-            from ._batches import ddp
-            return ddp.shared(self, self._models, source, state)
-        from ._batches import loop
-        return loop.summed(self, source, state)
-
-    def ddp(self, model: "Module", *, backend: str = "gloo", timeout_s: float = 1800,
-            **options: object) -> "Module":
-        """Wraps a model as DistributedDataParallel does, for a loop over batches().
-
-        The body then runs once a step, with all items of this worker. The last bits depend on the workers.
-
-        Args:
-            model: The module to train.
-            backend: "gloo" or "nccl", for the process group that all such models share.
-            timeout_s: The time limit of that group.
-            options: The keyword arguments of DistributedDataParallel.
-
-        Returns:
-            The module to call in place of `model`.
-        """
-        from ._batches import ddp
-        self._models = self._models or ddp.Models(self, backend, timeout_s)
-        self._models.replicas.append(ddp.Replica(model, self._models, options))
-        return self._models.replicas[-1]
-
-    def no_sync(self) -> ContextManager[None]:
-        """In batches(): calls of backward() inside only add up, for a body that calls it more than once."""
-        return self.hold_gradients()
+    batches = ddp = no_sync = _refuse_removed

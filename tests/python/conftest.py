@@ -5,6 +5,7 @@ import gc
 import pytest
 
 import onward
+from onward._ranks.world import world
 from onward._runtime import library
 from onward._runtime.alone import Alone
 
@@ -17,6 +18,13 @@ def pytest_runtest_setup():
 
 def pytest_unconfigure():
     gc.unfreeze()
+
+
+@pytest.fixture(autouse=True)
+def without_ranks_afterwards():
+    """A task or a trainer sets the ranks for the whole process."""
+    yield
+    world.size = 0
 
 
 class Scripted(Alone):

@@ -5,16 +5,13 @@ import signal
 import socket
 import subprocess
 import sys
-import threading
 import time
-import types
 
 import pytest
 
 torch = pytest.importorskip("torch")
 from torch.multiprocessing.reductions import StorageWeakRef  # noqa: E402
 
-from onward._batches.group import Group  # noqa: E402
 from onward._torch.connection import Connection  # noqa: E402
 
 LENGTH = 1 << 18
@@ -45,14 +42,6 @@ def call_for_ever(connection, call, values):
 
 def begin(call, folder, rank, values):
     """Returns the function that closes the group."""
-    if call == "ddp":
-        runtime = types.SimpleNamespace(poll=lambda: True, lock=threading.Lock(), phase="ended")
-        task = types.SimpleNamespace(directory=folder, rank=rank, workers=2, runtime=runtime)
-        group = Group(task, "gloo", 1800)
-        group.open(1, CPU)
-        shrink_socket_buffers()
-        group.add_up(values)
-        return lambda: group.close() is None
     connection = Connection("gloo", CPU, folder, rank, 2)
     connection.submit(lambda: call_for_ever(connection, call, values))
     return connection.close
@@ -78,12 +67,12 @@ def close_beside_a_stopped_peer(call, folder):
         os.kill(peer, signal.SIGSTOP)
         time.sleep(0.2)  # gloo reads what has arrived.
         assert close(), "the call did not end"
-        assert call == "ddp" or memory.expired(), "the call keeps its tensor"
+        assert memory.expired(), "the call keeps its tensor"
     finally:
         os.kill(peer, signal.SIGKILL)
 
 
-@pytest.mark.parametrize("call", ["send", "receive", "all_gather", "all_reduce", "ddp"])
+@pytest.mark.parametrize("call", ["send", "receive", "all_gather", "all_reduce"])
 def test_a_group_closes_in_the_middle_of_a_message(call, tmp_path):
     subprocess.run([sys.executable, __file__, call, tmp_path / "store"], timeout=300, check=True,
                    env={**os.environ, "GLOO_SOCKET_IFNAME": "lo", "OMP_NUM_THREADS": "1"})

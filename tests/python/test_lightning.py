@@ -1,4 +1,5 @@
 """Lightning with OnwardStrategy gives what Lightning alone gives, also after losses and on a newcomer."""
+import copy
 import csv
 import importlib
 import os
@@ -111,8 +112,8 @@ def fit(strategy, make, data=loaders, after=lambda trainer: None, **options):
 @pytest.fixture
 def same(alike):
     """same(make, ...) compares with Lightning alone. `options` makes those of the Trainer."""
-    def check(make, options=dict, strategy=OnwardStrategy, tolerance=2e-5, **more):
-        result = alike(lambda _task: fit(strategy(), make, **options(), **more))
+    def check(make, options=dict, tolerance=2e-5, **more):
+        result = alike(lambda _task: fit(OnwardStrategy(), make, **options(), **more))
         assert result == pytest.approx(fit("auto", make, **options(), **more), abs=tolerance)
         return result
     return check
@@ -126,8 +127,8 @@ def test_schedulers_clipping_logs_and_metrics(same):
 
 def test_dropout_and_batchnorm_keep_their_bits(alike):
     def data():
-        return DataLoader(rows(24), batch_size=12, shuffle=True, num_workers=1), loaders()[1]
-    result = alike(lambda _task: fit(OnwardStrategy(), lambda: Classifier(True), data, max_epochs=2))
+        return DataLoader(rows(24), batch_size=3, shuffle=True, num_workers=1), loaders()[1]
+    result = alike(lambda _task: fit(OnwardStrategy(ranks=4), lambda: Classifier(True), data, max_epochs=2))
     assert result["steps"] == 4
 
 
@@ -184,8 +185,7 @@ def test_a_mean_over_tokens_and_a_batch_that_is_left_out(same):
             self.log("train_loss", loss, on_epoch=True)
             return loss
 
-    same(Padded, strategy=lambda: OnwardStrategy(weight=lambda part: (part[1] != 0).sum()),
-         data=lambda: loaders()[:1])
+    same(Padded, data=lambda: loaders()[:1])
 
 
 def test_hooks_that_change_the_batch_and_unfreeze(same):
@@ -223,7 +223,7 @@ def test_an_average_of_the_weights_and_a_generator_of_the_module(alike):
         def training_step(self, batch):
             return super().training_step((batch[0] + torch.rand(6, generator=self.noise), batch[1]))
 
-    alike(lambda _task: fit(OnwardStrategy(), Noisy, lambda: loaders()[:1], callbacks=[Average()],
+    alike(lambda _task: fit(OnwardStrategy(ranks=2), Noisy, lambda: loaders()[:1], callbacks=[Average()],
                             max_epochs=2))
 
 
@@ -261,7 +261,7 @@ class Gan(pl.LightningModule):
 
 def test_manual_optimization(same, alike):
     assert same(Gan, data=lambda: loaders()[:1], max_epochs=2)["steps"] == 12
-    alike(lambda _task: fit(OnwardStrategy(), lambda: Gan(True), lambda: [DataLoader(rows(24), 12)]))
+    alike(lambda _task: fit(OnwardStrategy(ranks=4), lambda: Gan(True), lambda: [DataLoader(rows(24), 3)]))
 
 
 def written(strategy, folder):
@@ -298,7 +298,7 @@ def test_a_checkpoint_of_lightning_is_resumed(alike, tmp_path):
     assert alike(lambda _task: program(OnwardStrategy())) == pytest.approx(program("auto"), abs=2e-5)
 
 
-def test_a_validation_that_counts_is_done_by_every_worker(same, start):
+def test_a_validation_that_counts(same):
     class Counting(Simple):
         right = 0
 
@@ -306,9 +306,38 @@ def test_a_validation_that_counts_is_done_by_every_worker(same, start):
             self.right += int((self.net(batch[0]).argmax(1) == batch[1]).sum())
 
     assert same(Counting, after=lambda trainer: {"right": trainer.model.right})["right"] > 23
+
+
+def test_a_metric_that_cannot_be_added_is_validated_by_every_worker(same, start):
+    class Validating(Simple):
+        def __init__(self):
+            super().__init__()
+            self.pearson = torchmetrics.PearsonCorrCoef()
+
+        def validation_step(self, batch):
+            self.pearson.update(self.net(batch[0])[:, 0], batch[0][:, 1])
+            self.log("pearson", self.pearson)
+
+    assert "pearson" in same(Validating)
     task = start()
-    fit(OnwardStrategy(), Counting)
-    assert task.script.warnings == ["every worker validates all batches, since that changes self.right"]
+    fit(OnwardStrategy(), Validating)
+    assert task.script.warnings == ["every worker validates all batches, since that changes self.pearson"]
+
+
+def test_a_teacher_moves_once_in_a_step(start):
+    class Taught(Simple):
+        def __init__(self):
+            super().__init__()
+            self.teacher = copy.deepcopy(self.net[0]).requires_grad_(False)
+
+        def training_step(self, batch):
+            self.teacher.weight.data.lerp_(self.net[0].weight.data, 0.3)
+            return (self.net[0](batch[0]) + self.teacher(batch[0])).square().mean()
+
+    expected = fit("auto", Taught, lambda: [DataLoader(rows(8), 8)])
+    start(losses=[1, 2])
+    assert fit(OnwardStrategy(ranks=4), Taught, lambda: [DataLoader(rows(8), 2)]) \
+        == pytest.approx(expected, abs=1e-6)
 
 
 class Correlating(Simple):
@@ -322,9 +351,26 @@ class Correlating(Simple):
 
 
 @pytest.mark.parametrize("make, options, text", [
-    (Simple, {"devices": 2}, "devices=2"), (Simple, {"sync_batchnorm": True}, "sync_batchnorm"),
+    (Simple, {"sync_batchnorm": True}, "sync_batchnorm"),
     (Simple, {"callbacks": [pl.callbacks.StochasticWeightAveraging(0.1)]}, "StochasticWeightAveraging"),
     (Correlating, {}, "the metric self.pearson")])
 def test_refusals(make, options, text):
     with pytest.raises(ValueError, match=f"does not support {text}"):
         fit(OnwardStrategy(), make, lambda: loaders()[:1], **options)
+
+
+def test_other_devices_than_the_ranks_are_refused():
+    with pytest.raises(ValueError, match="devices=2 and num_nodes=1; expected 1 in all"):
+        fit(OnwardStrategy(), Simple, devices=2)
+
+
+@pytest.mark.parametrize("settings", [{"parts": 4}, {"weight": "sum", "ranks": 2}])
+def test_settings_that_would_cut_a_batch_are_refused(settings):
+    with pytest.raises(ValueError, match="take no parts= or weight=; expected `onward run --ranks N'"):
+        OnwardStrategy(**settings)
+
+
+def test_a_private_name_that_is_gone_is_named(monkeypatch):
+    monkeypatch.delattr(pl.utilities.data, "_extract_batch_size")
+    with pytest.raises(RuntimeError, match="has no utilities.data._extract_batch_size"):
+        fit("onward", Simple)

@@ -78,6 +78,12 @@ def test_rank_before_the_loop_is_refused():
         onward.Task(steps=1).rank
 
 
+@pytest.mark.parametrize("name", ["batches", "ddp", "no_sync"])
+def test_a_removed_call_names_its_successors(name):
+    with pytest.raises(RuntimeError, match=r"are gone; expected task.steps.*task.split.*onward torchrun"):
+        getattr(onward.Task(steps=1), name)([], model=None)
+
+
 def test_a_joining_worker_leaves_quietly_if_another_has_ended_the_task(start, monkeypatch):
     """The task's code would otherwise be raised as this worker's own error, with a second traceback."""
     task = start(steps=1)

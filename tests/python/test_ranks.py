@@ -18,12 +18,6 @@ dist, data = torch.distributed, torch.utils.data
 pytestmark = pytest.mark.filterwarnings("ignore")
 
 
-@pytest.fixture(autouse=True)
-def without_ranks_afterwards():
-    yield
-    world.size = 0
-
-
 def run_step(body, model=None):
     """Returns what body(rank) has given on each of three ranks, and the number of passes."""
     task, calls = onward.Task(ranks=3), []

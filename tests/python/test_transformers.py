@@ -6,6 +6,8 @@ import runpy
 
 import pytest
 
+from onward._ranks.world import world
+
 tf, torch = pytest.importorskip("transformers"), pytest.importorskip("torch")
 pytest.importorskip("accelerate")
 shared = importlib.import_module("onward.transformers")
@@ -36,6 +38,7 @@ def train(kind, folder, make=gpt, data=None, more=dict, resume=None, arguments=t
           **options):
     """Returns the weights and the log. Adam would magnify the rounding of gradients that are zero."""
     tf.set_seed(0)
+    world.size = 0  # The Trainer of transformers must not see the ranks of an earlier training.
     options = {"use_cpu": True, "report_to": "none", "disable_tqdm": True, "num_train_epochs": 2,
                "learning_rate": 0.3, "per_device_train_batch_size": 5, "per_device_eval_batch_size": 3,
                "logging_steps": 2, "save_strategy": "no", "optim": "sgd", "warmup_steps": 2, **options}
@@ -74,7 +77,8 @@ def test_padded_labels_accumulation_and_evaluation(same):
 
 def test_dropout_keeps_its_bits(alike, tmp_path):
     assert alike(lambda _task: train(shared.Trainer, tmp_path, lambda: gpt(0.2), optim="adamw_torch",
-                                     dataloader_num_workers=1, per_device_train_batch_size=12))["steps"] == 4
+                                     dataloader_num_workers=1, per_device_train_batch_size=3,
+                                     more=lambda: {"ranks": 4}))["steps"] == 4
 
 
 def test_saving_early_stopping_and_the_best_model(same, tmp_path):
@@ -152,11 +156,41 @@ def test_generation_with_the_trainer_for_sequences(same):
          more=lambda: {"compute_metrics": lambda told: {"sum": int(told.predictions.sum())}})
 
 
-def test_refusals(tmp_path):
+def test_refusals(tmp_path, monkeypatch):
     with pytest.raises(ValueError, match="does not support auto_find_batch_size"):
         train(shared.Trainer, tmp_path, auto_find_batch_size=True)
-    with pytest.raises(ValueError, match="parts is 0; expected at least 1"):
-        train(shared.Trainer, tmp_path, more=lambda: {"parts": 0})
+    with pytest.raises(ValueError, match="take no parts="):
+        train(shared.Trainer, tmp_path, more=lambda: {"parts": 4})
+    monkeypatch.setitem(shared.private.NAMES, "Trainer", "_renamed")
+    with pytest.raises(RuntimeError, match="has no Trainer._renamed"):
+        train(shared.Trainer, tmp_path)
+
+
+def test_a_newcomer_gets_a_counter_and_a_weight_outside_of_the_model(alike, tmp_path):
+    rows = list(torch.randn(16, 5, 2, generator=torch.Generator().manual_seed(0)))
+
+    def program(base):
+        class Own(base):
+            batches = 0
+
+            def compute_loss(self, model, inputs, **_):
+                self.batches += 1
+                model(inputs["x"])
+                return (self.outputs.pop() * self.batches + loose).square().mean()
+
+        torch.manual_seed(0)
+        world.size = 0
+        model, loose = torch.nn.Linear(2, 2), torch.nn.Parameter(torch.ones(2))
+        args = tf.TrainingArguments(str(tmp_path), use_cpu=True, report_to="none", max_steps=3,
+                                    save_strategy="no", remove_unused_columns=False, max_grad_norm=0)
+        trainer = Own(model, args, lambda some: {"x": torch.stack(some)}, rows,
+                      optimizers=(torch.optim.SGD([*model.parameters(), loose], 0.01), None))
+        trainer.outputs = outputs = []
+        model.register_forward_hook(lambda _module, _inputs, output: outputs.append(output))
+        trainer.train()
+        return [*model.weight.flatten().tolist(), *loose.tolist()]
+
+    assert alike(lambda _task: program(shared.Trainer)) == pytest.approx(program(tf.Trainer), abs=1e-6)
 
 
 def test_the_example_for_accelerate(alike):

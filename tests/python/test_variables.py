@@ -18,10 +18,8 @@ pytestmark = pytest.mark.filterwarnings("ignore")
 
 
 @pytest.fixture(autouse=True)
-def without_ranks_afterwards():
+def without_earlier_questions():
     world.numbers = 0
-    yield
-    world.size = 0
 
 
 class Module(pl.LightningModule):

@@ -1,6 +1,5 @@
 """The functions of onward.h for a program that runs without onward, as one worker. Nothing is saved."""
 import ctypes as C
-import math
 import os
 import sys
 import tempfile
@@ -30,7 +29,6 @@ class Alone(library.Calls):
         self._parts = parts
         self._step_count = self._kind = self._sum_bytes = 0
         self._step = -1
-        self._arrays: List[Any] = []
         self._stack: List[Tuple[int, Any]] = []  # partial sums, each with its number of parts
         self._free: List[Any] = []
         self._is_summing = self._has_turn = False
@@ -69,23 +67,12 @@ class Alone(library.Calls):
     def _is_well(self, _handle: Any) -> bool:
         return True
 
-    protect = verify_states_only = busy = metric = share = share_saving = finish = _succeed
+    protect = verify_states_only = busy = metric = share_saving = finish = _succeed
     ok = poll = waiting = _is_well
 
     def discard(self, _handle: Any) -> int:
         raise library.Error("task.discard(): a program that runs alone keeps no state to go back to",
                             library.ERR_NO_FAULT_TOLERANCE)
-
-    def alloc(self, _handle: Any, _name: bytes, kind: int, _count: int, extents: Any, _flags: int,
-              number: Any) -> int:
-        number._obj.value = len(self._arrays)
-        self._arrays.append(C.create_string_buffer(library.WIDTHS[kind] * math.prod(extents)))
-        return library.OK
-
-    def read(self, _handle: Any, number: int) -> int:
-        return C.addressof(self._arrays[number])
-
-    write = read
 
     def _give_role(self, role: library.Role) -> None:
         role.rank, role.size, role.first, role.count, role.epoch = 0, 1, 0, self._parts, 1

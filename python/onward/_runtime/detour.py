@@ -8,7 +8,7 @@ from . import library
 from .alone import Alone
 
 _OWN = {"sum_buffer", "sum_add", "ok", "poll", "waiting"}
-_SHARED = {"take_turn", "next", "finish", "give_up", "discard", "share", "go_back"}
+_SHARED = {"take_turn", "next", "finish", "give_up", "discard", "go_back"}
 
 
 class Detour:

@@ -7,14 +7,12 @@ When a worker is lost in such a step, all others discard it, and the loop repeat
 workers. Where the programs are MPI processes, one of them leads the others and never returns from Task().
 """
 import atexit
-import contextlib
 import functools
 import os
 import signal
 import sys
 import types
-from typing import (TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, Optional, Sequence, Tuple,
-                    Type, Union)
+from typing import TYPE_CHECKING, Any, Callable, Dict, Iterator, Optional, Sequence, Tuple, Type, Union
 
 from . import evidence, failure, injected, library, local_rank, tested
 from .metrics import Metrics
@@ -62,10 +60,6 @@ class Member:
         self.backend = _check_backend(settings.pop("backend", None))
         self.exact = _check_exact(settings.pop("exact", True))
         self.shard_optimizer = bool(settings.pop("shard_optimizer", False))
-        # These are for the loop over task.batches():
-        self.hold_gradients: Callable[[], ContextManager[None]] = contextlib.nullcontext
-        self.is_in_sum = False  # inside sum()
-        self._models: Any = None  # those of ddp()
         settings = {**settings, "subtask_count": parts, "wants_finish": True,
                     "step_count": library.UNTIL_FINISH if steps is None else steps}
         self.runtime = Runtime(calls, {name: _text(value) for name, value in settings.items()})
@@ -161,8 +155,8 @@ class Member:
         if self.runtime.phase == "final":
             return False
         if self.runtime.phase == "forward" or self.step_count is None:
-            raise RuntimeError("`for step in task' and task.batches() need Task(steps=...), and do not mix "
-                               "with task.steps(); expected one kind of loop")
+            raise RuntimeError("`for step in task' needs Task(steps=...), and does not mix with "
+                               "task.steps(); expected one kind of loop")
         self.runtime.phase = "steps"
         self.step_metrics.report()
         verdict = self.runtime.next()
@@ -228,14 +222,13 @@ class Member:
             RuntimeError: The program uses task.steps().
         """
         if self.runtime.is_summing or self.runtime.phase == "forward":
-            raise RuntimeError("task.sum() cannot be called while gradients are summed, or with "
+            raise RuntimeError("task.sum() cannot be called within another sum, or with "
                                "task.steps(); expected task.metric() in task.split(), which gives "
                                "task.means (doc/users/reference/python.md)")
-        self.is_in_sum = True
         try:
             return self._sum_parts(contribution)
         finally:
-            self.is_in_sum = self.runtime.is_summing = False
+            self.runtime.is_summing = False
 
     def _sum_parts(self, contribution: Callable[[int], Any]) -> "numpy.ndarray[Any, Any]":
         import numpy
@@ -355,8 +348,6 @@ class Member:
 
     def _follows_loss(self, error: BaseException) -> bool:
         """Whether a worker was lost in this step, whose numbers may have caused the error."""
-        if self._models and self.runtime.phase == "steps" and isinstance(error, RuntimeError):
-            self.runtime.await_loss()  # the error may be one of torch's process group
         return self.runtime.phase != "forward" and not self.runtime.ok()
 
     def _leave_last_step(self, error: BaseException) -> None:

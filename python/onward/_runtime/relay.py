@@ -11,7 +11,7 @@ import socket
 import struct
 import sys
 import time
-from typing import Any, Dict, List, NamedTuple, NoReturn, Optional, Set, Tuple
+from typing import Any, Dict, List, NamedTuple, NoReturn, Optional, Tuple
 
 from . import library, wire
 from .signals import DeferredSignals
@@ -31,7 +31,7 @@ def _pack(metrics: Dict[bytes, float]) -> bytes:
 class _Array(NamedTuple):
     size: int
     initial: wire.Window
-    own: Optional[int]  # the address of an array of protect()
+    own: int  # the address of the program's array
 
 
 class Relay(library.Calls):
@@ -59,7 +59,7 @@ class Relay(library.Calls):
         self._metrics: Dict[bytes, float] = {}  # The newest of each name goes with each call of next().
         self._state: Optional[wire.Window] = None
         self._places = b""
-        self._unwritten: Set[int] = set()  # the arrays that this step has yet to write
+        self._is_unwritten = False  # This step has yet to give its arrays to the relay.
         self._own_parts = range(0)
         self._vectors: Dict[int, wire.Window] = {}  # the relay's buffers for sums, by their inode
         self._sum_bytes = self._staged = 0
@@ -108,7 +108,7 @@ class Relay(library.Calls):
     def verify_states_only(self, _handle: Any) -> None:
         self._declare(b"states_only", b"", b"")
 
-    def protect(self, _handle: Any, name: bytes, own: Optional[int], kind: int, _count: int, extents: Any,
+    def protect(self, _handle: Any, name: bytes, own: int, kind: int, _count: int, extents: Any,
                 _flags: int) -> int:
         if self._keeper:
             return self._refuse(library.ERR_ORDER, f"'{name.decode()}' comes after the first onward_next")
@@ -117,11 +117,6 @@ class Relay(library.Calls):
         self._declare(b"array", name, " ".join(map(str, (window.place, size, kind, *extents))).encode())
         self._arrays.append(_Array(size, window, own))
         return library.OK
-
-    def alloc(self, handle: Any, name: bytes, kind: int, count: int, extents: Any, flags: int,
-              number: Any) -> int:
-        number._obj.value = len(self._arrays)
-        return self.protect(handle, name, None, kind, count, extents, flags)
 
     def _look_for_mpi(self) -> None:
         if "mpi4py.MPI" in sys.modules:
@@ -140,8 +135,7 @@ class Relay(library.Calls):
         if self._give_up is not None:
             self._declare(b"gave_up", b"", self._give_up)
         for each in self._arrays:
-            if each.own is not None:
-                C.memmove(each.initial.address, each.own, each.size)
+            C.memmove(each.initial.address, each.own, each.size)
         try:
             keeper = wire.Link.connect(self._address)
         except OSError:
@@ -201,7 +195,7 @@ class Relay(library.Calls):
         if code < 0:
             self._text = answer.content if answer else b"the relay was lost; this step will be done again"
         if code == library.ERR_LOST:
-            self._unwritten.clear()
+            self._is_unwritten = False
         return code
 
     # ---- steps -----------------------------------------------------------------------------------
@@ -218,18 +212,11 @@ class Relay(library.Calls):
         place: int = _PLACES.unpack_from(self._places, number * _PLACES.size)[is_next]
         return self._state.address + place
 
-    def read(self, _handle: Any, number: int) -> int:
-        return self._find(number, False)
-
-    def write(self, _handle: Any, number: int) -> int:
-        self._unwritten.discard(number)
-        return self._find(number, True)
-
     def next(self, handle: Any, role: Any) -> int:
         self._signals.begin_step()
-        for number in list(self._unwritten):  # The relay commits all arrays.
-            size, _, own = self._arrays[number]
-            C.memmove(self.write(handle, number), own or self.read(handle, number), size)
+        for number, (size, _, own) in enumerate(self._arrays if self._is_unwritten else ()):
+            C.memmove(self._find(number, True), own, size)  # The relay commits all arrays.
+        self._is_unwritten = False
         step, step_round = self._place.step, self._place.step_round
         while not self._end:
             if self._place.step > step or step_round == 0:  # A dead relay may have begun the next step.
@@ -261,10 +248,9 @@ class Relay(library.Calls):
             self._state.close()
             self._state = None
         if answer.code == library.STEP:
-            self._unwritten.update(range(len(self._arrays)))
+            self._is_unwritten = True
         for number, (size, _, own) in enumerate(self._arrays if reloads else ()):
-            if own is not None:
-                C.memmove(own, self._find(number, False), size)
+            C.memmove(own, self._find(number, False), size)
 
     def ok(self, _handle: Any) -> bool:
         return not self._keeper or self._ask_code(wire.OK) > 0
@@ -280,7 +266,7 @@ class Relay(library.Calls):
             return self._refuse(library.ERR_ORDER, "onward_discard: expected a call in a step")
         code = self._ask_code(wire.DISCARD)
         if code == library.OK:
-            self._unwritten.clear()
+            self._is_unwritten = False
         return library.OK if code == library.ERR_LOST else code
 
     def busy(self, _handle: Any, seconds: float) -> int:
@@ -291,12 +277,6 @@ class Relay(library.Calls):
         self._shared.busy_until_s = time.clock_gettime(time.CLOCK_MONOTONIC) + seconds
         self._tell(wire.BUSY)
         return library.OK
-
-    def share(self, _handle: Any, address: Any, size: int) -> int:
-        answer = self._ask(wire.SHARE, 0, C.string_at(address, size))
-        if answer and answer.code == library.OK:
-            C.memmove(address, answer.content, size)
-        return self._code_of(answer)
 
     def metric(self, _handle: Any, name: bytes, value: float) -> int:
         name = name.partition(b"\0")[0]

@@ -84,7 +84,6 @@ class Runtime:
         self.is_summing = False  # between begin_sum() and end_sum()
         self.protected: List[Any] = []  # The library uses these arrays until the task is closed.
         self._kind = self._length = 0  # of the running sum
-        self._array_bytes: Dict[int, int] = {}
         self._saved: Optional[wire.Memory] = None
         self._save_error: Optional[Exception] = None
         self.may_detour: Callable[[], bool] = bool  # whether the running round could be done alone
@@ -197,22 +196,6 @@ class Runtime:
                                         (C.c_uint64 * len(extents))(*extents), library.REPLICATED))
         self.protected.append(values)
 
-    def allocate(self, name: str, kind: int, size_bytes: int) -> int:
-        """Makes an array of the state, and returns its number."""
-        number, extents = C.c_int(), (C.c_uint64 * 1)(size_bytes // WIDTHS[kind])
-        self._check(self._calls.alloc(self._handle, name.encode(), kind, 1, extents, library.REPLICATED,
-                                      C.byref(number)))
-        self._array_bytes[number.value] = size_bytes
-        return number.value
-
-    def read(self, number: int) -> memoryview:
-        """The bytes of an array before this step."""
-        return _view(self._calls.read(self._handle, number), BYTE, self._array_bytes[number])
-
-    def write(self, number: int) -> memoryview:
-        """The room for the bytes of an array after this step."""
-        return _view(self._calls.write(self._handle, number), BYTE, self._array_bytes[number])
-
     def next(self) -> int:
         """Ends the step, and waits for the next. Returns an enum onward_verdict, or a negative error."""
         self.is_lost = self.is_summing = False
@@ -243,22 +226,7 @@ class Runtime:
     def end_sum(self, total: Any) -> bool:
         """Fills an array or a tensor with the total. False: a worker was lost."""
         self.is_summing = False
-        return self._has_survived(self._calls.sum_end(self._handle, _address(total)))
-
-    def sum_tensors(self, values_of: Callable[[int], Any], total: Any) -> bool:
-        """A whole sum of contiguous tensors on the host, of one size and of float32 or float64."""
-        self.begin_sum(FLOAT if total.element_size() == 4 else DOUBLE, total.numel())
-        for part in self.own_parts:
-            self.add(part, values_of(part))
-        return self.end_sum(total)
-
-    def share(self, number: int) -> Optional[int]:
-        """The first worker's number of 64 bits. None: a worker was lost."""
-        shared = C.c_uint64(number)
-        code = self._calls.share(self._handle, C.byref(shared), C.sizeof(shared))
-        return shared.value if self._has_survived(code) else None
-
-    def _has_survived(self, code: int) -> bool:
+        code = self._calls.sum_end(self._handle, _address(total))
         if code == library.ERR_LOST:
             self.is_lost = True
         else:

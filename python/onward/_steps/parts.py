@@ -56,7 +56,6 @@ class Parts:
         self.skipped = False
         self.gradient: Any = None
         self.collected: List[Any] = []
-        self.weights: List[float] = []  # of the parts in `collected`
         self._of_torch: Any = None
         # These are of the running part:
         self._summand: Optional[Summand] = None
@@ -266,7 +265,7 @@ class Parts:
     def _open_parcels(self, total: Vector, told: List[_Note], summand: Summand,
                       accepts: Callable[[List[Any]], bool]) -> bool:
         """Returns whether the pass is final. A parcel has a size, the collected value, and the calls."""
-        self.collected, self.weights, sent = [], [], []
+        self.collected, sent = [], []
         if not any(each.parcel_bytes for each in told):
             return True
         for room, note in zip(self._parcel_rooms(total, summand), told):
@@ -275,7 +274,6 @@ class Parts:
             sent.append(parcels.unwrap(content[end:]) if content[end:] else [])
             if end > 8:
                 self.collected.append(parcels.unwrap(content[8:end]))
-                self.weights.append(note.weight)
         if not accepts(self.collected):
             self._stage.exchange = Exchange()
             return False

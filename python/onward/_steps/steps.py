@@ -82,8 +82,8 @@ class Steps:
         if self._runtime.phase == "forward":
             return
         if self._runtime.phase != "start" or self._runtime.protected:
-            raise RuntimeError("task.steps(), task.epochs() and task.once() do not mix with task.batches() "
-                               "or task.array(); expected one kind of loop")
+            raise RuntimeError("task.steps(), task.epochs() and task.once() do not mix with task.array() "
+                               "or `for step in task'; expected one kind of loop")
         self.prepare_join(self.kept.objects())
         self._expect(self._runtime.join(self._save))
 

@@ -65,15 +65,6 @@ def _first_error(works: List[Any]) -> Optional[str]:
     return None
 
 
-def abandon(group: Any, works: List[Any]) -> None:
-    """Aborts collective calls. Afterwards the caller can free the group without waiting for them."""
-    abort(group)
-    waiter = Waiter()
-    for work in works:
-        waiter.submit(group, [work])
-    waiter.stop()
-
-
 def _room_on_host(tensor: torch.Tensor) -> torch.Tensor:
     return torch.empty_like(tensor, device="cpu") if tensor.is_cuda else tensor
 

@@ -10,7 +10,7 @@ import re
 import socket
 import sys
 import weakref
-from typing import Any, Callable, ContextManager, Dict, Iterator, List, Optional, Tuple
+from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 
 import torch
 import torch.distributed as dist
@@ -90,23 +90,6 @@ def changeable_fields(module: torch.nn.Module, hides_private: bool) -> Dict[str,
         or derives and isinstance(each, torch.Tensor))}
 
 
-def call_after_backward(function: Callable[[], None]) -> None:
-    """From a hook: calls `function` when the running graph of backward() ends."""
-    torch.autograd.Variable._execution_engine.queue_callback(function)
-
-
-def reset_scaler(scaler: Any) -> None:
-    """Lets a GradScaler forget that it has unscaled. Only update() does that, and no state_dict() has it."""
-    getattr(scaler, "_per_optimizer_states", {}).clear()
-
-
-def reset_group_count() -> None:
-    """torch names its keys in a store by a count of groups, which a failed attempt leaves too high."""
-    dist.distributed_c10d._group_count = 0
-    with contextlib.suppress(AttributeError):  # before PyTorch 2
-        dist.distributed_c10d._world.group_count = 0
-
-
 def values_of(sparse: torch.Tensor) -> torch.Tensor:
     """The values of a sparse tensor that need not be coalesced."""
     return sparse._values()
@@ -121,25 +104,6 @@ def name_gpu(device: torch.device) -> str:
     """A text that no other GPU has. Before PyTorch 2.5 the properties have no UUID."""
     uuid = getattr(torch.cuda.get_device_properties(device), "uuid", None)
     return str(uuid or (socket.gethostname(), os.environ.get("CUDA_VISIBLE_DEVICES"), device.index))
-
-
-def guard_before_forward(ddp: Any, guard: Callable[[], ContextManager[None]]) -> None:
-    """Puts what a DistributedDataParallel does before forward() into guard()."""
-    reference = weakref.ref(ddp)  # A circle would keep the reducer's hooks on the parameters.
-    name = "_pre_forward" if hasattr(ddp, "_pre_forward") else "_sync_buffers"
-    method = getattr(type(ddp), name)
-
-    def guarded(*inputs: Any, **named: Any) -> Any:
-        with guard():
-            return method(reference(), *inputs, **named)
-
-    def rebuild_buckets(model: Any, _inputs: Any) -> None:
-        with guard():
-            model.reducer._rebuild_buckets()
-
-    setattr(ddp, name, guarded)
-    if name != "_pre_forward":  # Before PyTorch 2.1, forward() rebuilds the buckets unless that is done.
-        ddp.register_forward_pre_hook(rebuild_buckets)
 
 
 def own_tensors(module: torch.nn.Module) -> Iterator[Tuple[str, Any, bool]]:

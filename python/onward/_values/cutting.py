@@ -2,8 +2,6 @@
 import copy
 from typing import Any, Mapping, Optional
 
-from . import copies
-
 
 def span(length: int, part: int, parts: int) -> slice:
     """The items of a part. The first parts get one more if `parts` does not divide `length`."""
@@ -59,17 +57,6 @@ class Batch:
 
     def __setitem__(self, key: Any, value: Any) -> None:
         self.whole[key] = value
-
-
-class Uncut(Batch):
-    """A batch that is one item."""
-
-    def __init__(self, batch: Any) -> None:
-        super().__init__(1)
-        self._batch = batch
-
-    def load(self, part: Optional[int]) -> Any:
-        return copies.clone(self._batch)
 
 
 def _is_array(value: Any) -> bool:

@@ -10,7 +10,7 @@ import io
 import json
 import pickle
 import sys
-from typing import Any, Callable, Dict, List, Optional, Set, Tuple, Union
+from typing import Any, Callable, Dict, List, Set, Tuple, Union
 
 _KIND, _VALUE = "?", "="
 # Classes that only hold data, and the functions by which NumPy's types are pickled.
@@ -167,17 +167,3 @@ def whole(value: Any, give: Callable[[int], Any], pickled: Union[bool, Names]) -
     if kind == "bytes":
         return data
     return unpickle(data, pickled)
-
-
-def pair(one: Any, other: Any) -> Optional[List[Tuple[int, int]]]:
-    """The numbers of the tensors in the same places of two results of `plain`. None: the rest differs."""
-    if isinstance(one, dict) and isinstance(other, dict) and one.keys() == other.keys():
-        if one.get(_KIND) == other.get(_KIND) == "tensor":
-            return [(one[_VALUE], other[_VALUE])]
-        items = [(one[key], other[key]) for key in one]
-    elif isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
-        items = list(zip(one, other))
-    else:
-        return [] if one == other else None
-    pairs = [pair(*item) for item in items]
-    return None if None in pairs else [numbers for each in pairs for numbers in each or []]

@@ -58,12 +58,14 @@ def _choose(options: Dict[str, Any]) -> None:
     strategy = strategy if isinstance(strategy, OnwardStrategy) else _translate(strategy)
     strategy.told_nodes = nodes
     options.update(strategy=strategy, devices=1, num_nodes=1)
+    if not strategy.has_told_ranks:  # DDP's sampler would shuffle a loader that one process reads in order.
+        options["use_distributed_sampler"] = False
 
 
 def _answer_for_ranks(name: str, answer: Any) -> None:
     own = getattr(pl.Trainer, name).fget
     setattr(pl.Trainer, name, property(lambda self: answer(self.strategy) if isinstance(
-        self.strategy, OnwardStrategy) and self.strategy.ranks else own(self)))
+        self.strategy, OnwardStrategy) else own(self)))
 
 
 @functools.lru_cache(maxsize=None)

@@ -1,20 +1,19 @@
 """Records what training_step() or validation_step() does beside computing, and does it on every worker.
 
-Such a step logs, updates metrics, and appends to lists of the module. A record has all of that for one part
-of a batch, and the step itself leaves no trace.
+Such a step logs, updates metrics, and appends to lists of the module. A record has all of that for one rank,
+and the step itself leaves no trace.
 """
 import contextlib
 import functools
 import operator
-from typing import Any, Callable, Dict, FrozenSet, Iterator, List, Optional, Tuple
+from typing import Any, Dict, FrozenSet, Iterator, List, Optional, Tuple
 
 import torch
 import torchmetrics
 
-from .._ranks.world import world
 from .._torch import torch_private
 from ..trainers.attributes import replaced
-from ..trainers.changes import Changes, have_equal_values, merge, merge_parts
+from ..trainers.changes import Changes, have_equal_values
 from ..trainers.session import Session
 from . import metrics
 from .private import pl
@@ -34,10 +33,7 @@ def reduce_logged(values: List[Any], reduction: Any, shares: List[float]) -> Any
     function: Any = {"sum": sum, "min": min, "max": max}.get(getattr(reduction, "__name__", reduction))
     if function:
         return function(values)
-    if world.size:  # A comparison would wait for the GPU.
-        return sum(each * (share / sum(shares)) for each, share in zip(values, shares))
-    is_constant = all(have_equal_values(each, values[0]) for each in values)
-    return values[0] if is_constant else merge([each * 1.0 for each in values], shares)
+    return sum(each * (share / sum(shares)) for each, share in zip(values, shares))
 
 
 class Effects:
@@ -54,8 +50,7 @@ class Effects:
         with contextlib.ExitStack() as stack:
             record = stack.enter_context(self.changes.recording())
             record["logs"] = []
-            if world.size:
-                record["items"] = next(pl.utilities.data._extract_batch_size(piece), None) or 1
+            record["items"] = next(pl.utilities.data._extract_batch_size(piece), None) or 1
             for each in recorded.values():
                 stack.enter_context(replaced(each, **metrics.empty(each)))
             log = torch.compiler.disable(functools.partial(self._log, record))
@@ -76,7 +71,7 @@ class Effects:
                 raise ValueError(f"self.log({name!r}): expected a metric that is an attribute of the module")
             entry.update(value=None, source=(path, "object"))
         elif isinstance(value, torch.Tensor):
-            matches: Any = operator.is_ if world.size and value.is_cuda else have_equal_values
+            matches: Any = operator.is_ if value.is_cuda else have_equal_values
             entry["value"] = value.detach().squeeze()
             entry["source"] = next(((path, cache) for path, each in self.metrics.items()
                                     for cache in ("_forward_cache", "_computed")
@@ -88,34 +83,24 @@ class Effects:
         return next((name for record in records for name in record["metrics"]
                      if not metrics.can_add(self.metrics[name])), None)
 
-    def replay(self, records: List[Record], shares: List[float],
-               known: Callable[[str, List[Any]], Any] = lambda _name, _values: None) -> None:
-        """Does what the records of one batch say. known(name, values) may give a logged value for it."""
-        def having(kind: str, key: Any) -> Tuple[List[Any], List[float]]:
-            return ([each[kind][key] for each in records if key in each[kind]],
-                    [share for each, share in zip(records, shares) if key in each[kind]])
-
+    def replay(self, records: List[Record]) -> None:
+        """Does what the records of the ranks say."""
         for name in dict.fromkeys(name for each in records for name in each["metrics"]):
-            metrics.add_parts(self.metrics[name], *having("metrics", name), bool(world.size))
-        if world.size:
-            self.changes.apply_ranks(records)
-            shares = [each["items"] for each in records]
-            self._module.trainer._results.batch_size = shares[0]
-        else:
-            self.changes.apply(merge_parts(records, shares))
+            metrics.add_parts(self.metrics[name],
+                              [each["metrics"][name] for each in records if name in each["metrics"]])
+        self.changes.apply_ranks(records)
+        self._module.trainer._results.batch_size = records[0]["items"]
         calls: Dict[Tuple[str, int], List[Tuple[Any, float]]] = {}
-        for record, share in zip(records, shares):
+        for record in records:
             names = [entry["name"] for entry in record["logs"]]
             for i, entry in enumerate(record["logs"]):
-                calls.setdefault((names[i], names[:i].count(names[i])), []).append((entry, share))
+                calls.setdefault((names[i], names[:i].count(names[i])), []).append((entry, record["items"]))
         for (name, _), entries in calls.items():
-            some, weights = [each for each, _ in entries], [share for _, share in entries]
-            if not world.size:
-                self._replay_log(name, some, weights, known)
-            elif any(each is some[0] for each in records[0]["logs"]):
-                self._replay_log_of_ranks(name, some, weights)
+            some, items = [each for each, _ in entries], [count for _, count in entries]
+            if any(each is some[0] for each in records[0]["logs"]):
+                self._replay_log(name, some, items)
 
-    def _replay_log_of_ranks(self, name: str, entries: List[Record], items: List[float]) -> None:
+    def _replay_log(self, name: str, entries: List[Record], items: List[float]) -> None:
         """Without sync_dist, the logs of torchrun have the value of rank 0."""
         options, source = dict(entries[0]["options"]), entries[0]["source"]
         entries = entries if options.get("sync_dist") and not options.get("rank_zero_only") else entries[:1]
@@ -127,19 +112,3 @@ class Effects:
             value = reduce_logged([each["value"] for each in entries], options["reduce_fx"],
                                   [1] * len(sizes) if is_of_step else sizes)
         self._module.log(name, value, **{**options, "batch_size": sum(sizes)})
-
-    def _replay_log(self, name: str, entries: List[Record], shares: List[float],
-                    known: Callable[[str, List[Any]], Any]) -> None:
-        options, source = dict(entries[0]["options"]), entries[0]["source"]
-        values, reduction = [each["value"] for each in entries], options["reduce_fx"]
-        if options.get("batch_size"):
-            shares = [each["options"]["batch_size"] for each in entries]
-            options["batch_size"] = sum(shares)
-        if source and all(each["source"] == source for each in entries):
-            metric = self.metrics[source[0]]
-            value = metric if source[1] == "object" else metric.compute() if source[1] == "_computed" \
-                else metric._forward_cache
-        else:
-            value = None if reduction in ("sum", "min", "max") else known(name, values)
-            value = reduce_logged(values, reduction, shares) if value is None else value
-        self._module.log(name, value, **options)

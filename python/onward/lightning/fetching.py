@@ -2,7 +2,7 @@
 from typing import Any, Callable, Iterator, Tuple
 
 from ..task import Task
-from ..trainers.lookahead import Wrapper
+from ..trainers.wrapper import Wrapper
 
 _END: Any = object()
 
@@ -58,7 +58,7 @@ class Fetcher:
         self._length, self._progress, self._on_step = own.length, progress, on_step
         self._is_plain = self._length is not None and combined.iterables is combined.flattened[0]
         if self._is_plain:
-            self._steps: Any = task.steps(combined.iterables.for_pass() if task.ranks else combined.iterables)
+            self._steps: Any = task.steps(combined.iterables.for_pass())
         else:
             self._steps = task.step_loop.batches(_Marked(combined, looks_ahead=self._length is None))
         self.done, self.fetched = False, 0

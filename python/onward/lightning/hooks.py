@@ -1,4 +1,4 @@
-"""Lightning's calls of hooks, which every worker makes once, for a batch in parts or of many ranks."""
+"""Lightning's calls of hooks, which every worker makes once, for the batches of all ranks."""
 import contextlib
 import dis
 import functools
@@ -9,7 +9,7 @@ import torch
 
 from .._ranks import exchange
 from .._ranks.world import world
-from .._values import copies, cutting
+from .._values import copies
 from ..trainers.attributes import replaced
 from ..trainers.beginnings import Answer, Beginnings
 from ..trainers.session import Session
@@ -24,8 +24,8 @@ _CAREFUL_BATCHES = 4
 
 
 def is_unloaded(batch: Any) -> bool:
-    """Whether each part will be loaded, and moved to the device, by itself."""
-    return isinstance(batch, cutting.Batch) or bool(world.size) and rank_loaders.as_one(batch) is not None
+    """Whether the batch of each rank will be loaded, and moved to the device, by itself."""
+    return rank_loaders.as_one(batch) is not None
 
 
 @functools.lru_cache(maxsize=None)
@@ -63,8 +63,8 @@ class Hooks:
             return arguments[0]
         if name in _BEGINNINGS and is_overridden(name, module):
             return self._begin(module, run)
-        if not world.size or name in PLAYED:
-            return None if world.size else run(*arguments)
+        if name in PLAYED:
+            return None
         if name in _EPOCH_ENDS and is_overridden(name, module):
             return self._lead(module, run)
         return self._with_batch(run, name, [module], 0, list(arguments))
@@ -79,7 +79,7 @@ class Hooks:
                 return run(*arguments)
         if name in ("on_train_batch_start", "on_train_batch_end", *_EPOCH_ENDS, "on_train_end"):
             self._beginnings.follow_role()
-        return self._with_batch(run, name, trainer.callbacks if world.size else [], 2, list(arguments))
+        return self._with_batch(run, name, trainer.callbacks, 2, list(arguments))
 
     def _begin(self, owner: Any, hook: Callable[..., Any], *arguments: Any) -> Any:
         def call() -> Any:

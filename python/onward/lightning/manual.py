@@ -10,11 +10,11 @@ from typing import Any, Callable, Dict, List, Optional
 
 import torch
 
+from .._data.ranks import RankBatch
 from .._ranks.world import world
-from .._steps.parts import Weight
-from .._values import cutting, seeds
+from .._values import seeds
 from ..task import Task
-from .effects import Effects, Record
+from .effects import Effects
 from .private import pl
 
 Gradients = List[Optional[torch.Tensor]]
@@ -73,15 +73,11 @@ class _Settings:
 class ManualStep:
     """One batch. `run(piece)` calls training_step()."""
 
-    def __init__(self, module: pl.LightningModule, task: Task, effects: Effects, weight: Weight,
-                 batch: Any, run: Callable[[Any], Any]) -> None:
+    def __init__(self, module: pl.LightningModule, task: Task, effects: Effects, batch: RankBatch,
+                 run: Callable[[Any], Any]) -> None:
         self._module, self._task, self._effects, self._batch, self._run = module, task, effects, batch, run
         self._parameters: List[torch.Tensor] = list(module.parameters())
         self._buffers = list(module.buffers())
-        self._items = range(cutting.count_items(batch) or 0)
-        self._parts = {self._items[cutting.span(len(self._items), part, task.parts)]: part
-                       for part in range(task.parts)}
-        self._weight = weight
         self._settings, self._first_buffers = _Settings(module), _values(self._buffers)
         self._last_buffers = self._first_buffers
         self._weights = [_values(self._parameters)]  # at first, and after each step of an optimizer
@@ -91,22 +87,14 @@ class ManualStep:
         self._passed: Dict[str, int] = {}
         self._gradients: Gradients = []
 
-    def _piece(self, items: range) -> Any:
-        return cutting.cut(self._batch, len(self._items), self._parts[items], self._task.parts)
-
-    def _weigh(self, items: range) -> Any:
-        assert callable(self._weight)
-        return self._weight(self._piece(items))
-
-    def lead(self) -> Record:
-        """Runs the step. Returns the leading call's record; task.collected has those of the parts."""
-        piece = self._piece(next(iter(self._parts)))
-        with world.playing(0 if world.size else None), self._effects.recording(piece) as record:
+    def lead(self) -> None:
+        """Runs the step. Afterwards task.collected has the records of the ranks."""
+        piece = self._batch.cut(0, world.size)
+        with world.playing(0), self._effects.recording(piece):
             self._run(piece)
             if self._backwards == 0:
                 self.share_backward()
         _set_values(self._buffers, self._last_buffers)
-        return record
 
     def share_backward(self) -> None:
         """Takes the place of the leading call's backward()."""
@@ -116,8 +104,8 @@ class ManualStep:
             self._weights[-1] = weights  # The program may have clipped them since its optimizer stepped.
         _set_values(self._buffers, self._first_buffers)
         self.is_rehearsal = True
-        for items in self._task.split(self._items, self._weigh if callable(self._weight) else self._weight):
-            self._rehearse(items)
+        for ranks in self._task.split(range(world.size)):
+            self._rehearse(ranks.start)
             settings.restore()
             _set_values(self._parameters, weights)
             take_gradients(self._parameters)
@@ -130,14 +118,14 @@ class ManualStep:
         add_gradients(self._parameters, held)
         add_gradients(self._parameters, total)
 
-    def _rehearse(self, items: range) -> None:
+    def _rehearse(self, rank: int) -> None:
         self._settings.restore()
         _set_values(self._parameters, self._weights[0])
         self._passed, self._gradients = {"backward": 0, "step": 0}, []
         # All rehearsals of a part draw the same numbers, as one call would.
         seed = self._task.step_loop.position.seed or 0
-        seeds.plant(seeds.mix(seed, self._task.step, -2, self._parts[items]))
-        piece = self._piece(items)
+        seeds.plant(seeds.mix(seed, self._task.step, -2, rank))
+        piece = self._batch.cut(rank, world.size)
         with self._effects.recording(piece) as record:
             record["output"] = self._run(piece)
         self._task.collect(record)

@@ -46,16 +46,11 @@ def _add(metric: Any, left: State, right: State) -> State:
             for name, default in metric._defaults.items()}
 
 
-def add_parts(metric: Any, parts: List[State], shares: List[float], are_ranks: bool) -> None:
+def add_parts(metric: Any, parts: List[State]) -> None:
     """Updates the metric by the states that the parts of one batch have left."""
-    is_mean = isinstance(metric, torchmetrics.MeanMetric) and not are_ranks
-    if is_mean and all(each["weight"] == 1 for each in parts):
-        # Each part gave one number, such as its loss, where one process gives one for the batch.
-        parts = [{**each, **{name: each[name] * (share / sum(shares)) for name in metric._defaults}}
-                 for each, share in zip(parts, shares)]
     before, batch = dump(metric), functools.reduce(functools.partial(_add, metric), parts)
     of_batch = before["_forward_cache"]
-    if parts[0]["_forward_cache"] is not None and are_ranks and not metric.dist_sync_on_step:
+    if parts[0]["_forward_cache"] is not None and not metric.dist_sync_on_step:
         of_batch = parts[0]["_forward_cache"]
     elif parts[0]["_forward_cache"] is not None:
         load(metric, {**batch, "_update_count": 1, "_computed": None})

@@ -15,7 +15,7 @@ fabric: Any = importlib.import_module("lightning_fabric" if _IS_OLD_NAME else "l
 __all__ = ["pl"]
 
 OF_TRAINER = {
-    "_accelerator_connector": "_num_nodes_flag _layer_sync use_distributed_sampler",
+    "_accelerator_connector": "_layer_sync use_distributed_sampler",
     "_checkpoint_connector": "_loaded_checkpoint",
     "_data_connector": "prepare_data",
     "_logger_connector": "log_metrics _progress_bar_metrics _logged_metrics _callback_metrics _current_fx "
@@ -23,7 +23,7 @@ OF_TRAINER = {
     "fit_loop": "run _data_source _last_train_dl_reload_epoch",
     "fit_loop.trainer": "_results _evaluation_loop _default_root_dir",
     "fit_loop.epoch_loop": "run _results _batches_that_stepped",
-    "fit_loop.epoch_loop.val_loop": "_is_sequential _combined_loader _seen_batches_per_dataloader _has_run",
+    "fit_loop.epoch_loop.val_loop": "_seen_batches_per_dataloader _has_run",
     "lightning_module": "_on_before_batch_transfer _device_mesh _example_input_array "
                         "_param_requires_grad_state _current_fx_name _hparams",
     "strategy": "_optimizers _root_device"}

@@ -64,8 +64,7 @@ class Progress:
     def load_state_dict(self, state: Dict[str, Any]) -> None:
         module = self._trainer.lightning_module
         attributes.load(module, state.get("module", {}))  # onward 0.4 has kept no other variables.
-        if "steps" in state:  # onward 0.3 has not kept it.
-            self._steps.load_state_dict(state["steps"])
+        self._steps.load_state_dict(state["steps"])
         for callback, each in zip(self._callbacks(), state.get("callbacks", ())):
             attributes.load(callback, each)
         for owner, each in zip(self._stateful(), state["objects"]):

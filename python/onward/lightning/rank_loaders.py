@@ -14,7 +14,7 @@ from .._values import copies, seeds
 from .._variables.fields import items_of
 from .._variables.watch import is_same
 from ..trainers.attributes import replaced
-from ..trainers.lookahead import Wrapper
+from ..trainers.wrapper import Wrapper
 from .private import pl
 
 _connector = pl.trainer.connectors.data_connector

@@ -1,5 +1,5 @@
 """Finds what OnwardStrategy does not support, before the first step is complete."""
-from typing import Dict, List, Optional
+from typing import Dict, Optional
 
 import torch
 
@@ -18,12 +18,10 @@ def refuse(found: Dict[str, object], expected: str) -> None:
                              "(doc/users/reference/trainers.md)")
 
 
-def check_trainer(trainer: pl.Trainer, devices: List[torch.device]) -> None:
+def check_trainer(trainer: pl.Trainer) -> None:
     """Is called before the module is set up."""
     module, connector = trainer.lightning_module, trainer._accelerator_connector
     is_known = isinstance(trainer.accelerator, _ACCELERATORS)
-    refuse({f"devices={len(devices)}": len(devices) > 1, "num_nodes": connector._num_nodes_flag > 1},
-           "one device, and a start by `onward run -n WORKERS'")
     refuse({type(trainer.accelerator).__name__: not is_known}, "the CPU or CUDA")
     refuse({"sync_batchnorm": connector._layer_sync,
             "a val_check_interval in time": getattr(trainer, "_val_check_time_interval", None),

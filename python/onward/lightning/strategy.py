@@ -10,12 +10,10 @@ import torch
 
 from .._ranks import distributed
 from .._ranks.world import Rank, choose_size, world
-from .._steps.parts import Weight
 from ..trainers import process, sharding
 from ..trainers.attributes import find_helpers, replaced
 from ..trainers.gathering import once_whole
-from ..trainers.lookahead import Lookahead
-from ..trainers.session import Session
+from ..trainers.session import Session, choose_ranks
 from ..trainers.variables import Variables
 from . import fsdp, hooks, private, rank_loaders, refusals, writing
 from .fetching import Fetcher, Unread
@@ -34,31 +32,28 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
     """Takes the place of DDPStrategy or FSDPStrategy.
 
     Args:
-        parts: Without ranks, a batch is that of all workers, and is cut into so many.
-        weight: Without ranks, says what the loss is a mean over, as for Task.split().
-        ranks: Trains as DDPStrategy on so many devices would, on any number of workers.
+        ranks: Trains as DDPStrategy on so many devices would, on any number of workers. The default is that
+            of `onward run --ranks`, or 1 for a program that runs alone.
         settings: The other settings of onward.Task, and the arguments of FSDPStrategy.
 
     Raises:
-        ValueError: An argument asks for something that onward does not support.
+        ValueError: An argument asks for something that onward does not support, or a launched program has
+            no ranks.
     """
 
     strategy_name = "onward"
 
-    def __init__(self, parts: Optional[int] = None, weight: Weight = "items", *, ranks: Optional[int] = None,
-                 **settings: Any) -> None:
+    def __init__(self, *, ranks: Optional[int] = None, **settings: Any) -> None:
         super().__init__()
-        self.arguments = {"parts": parts, "weight": weight, "ranks": ranks, **settings}
-        self.ranks = world.size = choose_size(ranks)
-        self.world_size, self.told_nodes = self.ranks or 1, 1
-        refusals.refuse({"a weight with ranks": self.ranks and weight != "items"}, "the mean of the ranks")
-        if self.ranks:
-            distributed.install()
+        self.arguments = {"ranks": ranks, **settings}
+        self.ranks = self.world_size = world.size = choose_ranks(ranks, settings)
+        self.has_told_ranks, self.told_nodes = bool(choose_size(ranks)), 1
+        distributed.install()
         self.cluster_environment = fabric.plugins.environments.LightningEnvironment()  # no ranks of Slurm
         self.parallel_devices: List[torch.device] = []  # The Trainer fills it in.
         self._fsdp_options = fsdp.take_options(settings)
         self._has_empty_module = False
-        self._parts, self._weight, self._settings = parts, weight, settings
+        self._settings = settings
         self._session: Session = None  # type: ignore[assignment]
         self._installed = contextlib.ExitStack()
 
@@ -93,15 +88,14 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
         trainer = self._trainer
         private.check(trainer)
         world.size = self.ranks
-        refusals.check_trainer(trainer, self.parallel_devices)
+        refusals.check_trainer(trainer)
         if isinstance(self.accelerator, pl.accelerators.CUDAAccelerator):
             self._root_device = self.parallel_devices[0]
         super().setup_environment()
         if is_overridden("configure_model", self.lightning_module):
             self.lightning_module._device_mesh = fsdp.make_mesh(self.root_device)
         writing.prepare(trainer)
-        if self.ranks:
-            self._sharding = rank_loaders.Sharding(trainer, self._installed)
+        self._sharding = rank_loaders.Sharding(trainer, self._installed)
         connector = trainer._data_connector
         self._installed.enter_context(replaced(connector, prepare_data=functools.partial(
             writing.prepare_data, trainer, connector.prepare_data)))
@@ -118,7 +112,7 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
         if is_fit:
             refusals.check_optimizers(trainer)
         self._installed.enter_context(self._session.in_trainer())
-        self._steps = SharedSteps(trainer, self._session, self._weight)
+        self._steps = SharedSteps(trainer, self._session)
         self._loaders: Dict[str, Tuple[int, List[Any]]] = {}  # by stage, with the epoch of their making
         hooks.Hooks(trainer, self._steps.effects, self._steps.transfer, self._session, self._installed)
         self._writing = writing.Writing(trainer, self._session)
@@ -129,9 +123,7 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
 
     def _open_session(self, is_fit: bool) -> None:
         if self._session is None or is_fit and self._session.trainings:
-            items = getattr(self._trainer.fit_loop._data_source.instance, "batch_size", None)
-            self._session = Session.open(self._parts, self.ranks, items if type(items) is int else None,
-                                         self._settings)
+            self._session = Session.open(self.ranks, self._settings)
             if self.root_device.type == "cpu":
                 self._session.task.step_loop.prepare_join([self.lightning_module])
         if is_fit:
@@ -163,7 +155,7 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
 
     def barrier(self, name: Optional[str] = None) -> None:
         """Lightning names the points of its start in these calls."""
-        if self.ranks and not _is_called_by_lightning():
+        if not _is_called_by_lightning():
             torch.distributed.barrier()
         elif name == "pre_setup":
             rank_zero_only.rank = 0 if self.is_global_zero else 1
@@ -210,11 +202,8 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
         if self._trainer.predicting:
             return dataloader
         self._note_loader(dataloader)
-        if self.ranks:
-            dataloader = self._sharding.wrap(dataloader, lambda: self._session.own_ranks())
-        if self._trainer.training:
-            return Unread(dataloader)
-        return dataloader if self.ranks else Lookahead(dataloader)
+        dataloader = self._sharding.wrap(dataloader, lambda: self._session.own_ranks())
+        return Unread(dataloader) if self._trainer.training else dataloader
 
     def _note_loader(self, loader: Any) -> None:
         """Lightning takes the loaders of a stage one after the other, whenever it asks for new ones."""
@@ -251,7 +240,7 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
     def _begin_step(self, batch: Any) -> Any:
         self._session.follow_lineup()
         self._writing.follow_with_bar()
-        return self._steps.take(batch)
+        return rank_loaders.as_one(batch)
 
     # ---- training --------------------------------------------------------------------------------
     def training_step(self, batch: Any, *rest: Any) -> Any:
@@ -302,33 +291,25 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
         return self._run(super().predict_step, *arguments)
 
     # ---- ranks -----------------------------------------------------------------------------------
-    def _find_rank(self) -> int:
-        """Without ranks nothing is sent until the workers have met. So each does the work of setup()."""
-        return world.rank() if self.ranks or self._session else 0
-
-    global_rank = local_rank = property(_find_rank, lambda *_: None)
+    global_rank = local_rank = property(lambda _self: world.rank(), lambda *_: None)
 
     @property
     def is_global_zero(self) -> bool:
-        return self._find_rank() == 0
+        return world.rank() == 0
 
     def broadcast(self, obj: Any, src: int = 0) -> Any:
         """Lightning's own paths are equal already, and a program may ask for `log_dir' on one worker."""
         if _is_called_by_lightning():
             return self._session.decide(lambda: obj) if self._session and isinstance(obj, bool) else obj
-        if not self.ranks:
-            return self._session.decide(lambda: obj) if self._session else obj
         objects = [obj]
         torch.distributed.broadcast_object_list(objects, src)
         return objects[0]
 
     def all_gather(self, tensor: torch.Tensor, group: Any = None, sync_grads: bool = False) -> torch.Tensor:
-        if not self.ranks:
-            return tensor
         return distributed.GatherWithGradient.apply(tensor if sync_grads else tensor.detach())
 
     def reduce(self, tensor: Any, group: Any = None, reduce_op: Any = "mean") -> Any:
-        if not self.ranks or not isinstance(tensor, torch.Tensor):
+        if not isinstance(tensor, torch.Tensor):
             return tensor
         if reduce_op is None or isinstance(reduce_op, str):
             name = (reduce_op or "sum").upper()

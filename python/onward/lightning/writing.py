@@ -62,8 +62,7 @@ def prepare(trainer: pl.Trainer) -> None:
 def prepare_data(trainer: pl.Trainer, prepare: Callable[[], None]) -> None:
     """One worker downloads. Then the hosts go on side by side, as they do under Lightning.
 
-    With ranks, one worker of each host runs the hook, or none if it is wanted once in all. Without ranks
-    every worker runs it, since a script for one process may keep what it makes. Afterwards no logger opens
+    One worker of each host runs the hook, or none if it is wanted once in all. Afterwards no logger opens
     by itself.
     """
     directory, key = process.directory() or "", f"prepare_data {process.count_call('prepare_data')}"
@@ -79,12 +78,8 @@ def prepare_data(trainer: pl.Trainer, prepare: Callable[[], None]) -> None:
         rank_zero_only.rank = 0
         if not owners or not channel.has_keeper():
             prepare()
-        elif channel.once(directory, key, prepare_first):
-            pass
-        elif not world.size:
-            with channel.in_turn(of_host):
-                prepare()
-        elif any(each.prepare_data_per_node for each in owners):
+        elif not channel.once(directory, key, prepare_first) \
+                and any(each.prepare_data_per_node for each in owners):
             channel.once(directory, of_host, prepare)
     rank_zero_only.rank = 1
 

@@ -3,8 +3,8 @@
 The step itself is undone, and so leaves no trace. Only data count. Any other object that a step makes,
 such as a handle or an activation, is a cache of its worker.
 
-Each step watches the trainer or the module, the user's layers, and all that earlier steps have changed. With
-ranks, steps 1, 2, 3, 5, 9 and so on are *thorough*: they search all else that the script's modules reach. The
+Each step watches the trainer or the module, the user's layers, and all that earlier steps have changed.
+Steps 1, 2, 3, 5, 9 and so on are *thorough*: they search all else that the script's modules reach. The
 other steps watch that as a Rest, but for its bulk. A change of the bulk is found late, and cannot be undone.
 """
 import collections
@@ -12,7 +12,7 @@ import contextlib
 import copy
 import operator
 import sys
-from typing import Any, Callable, Container, Dict, Iterator, List, Mapping, Optional, Set, Tuple
+from typing import Any, Callable, Container, Dict, Iterator, List, Optional, Set, Tuple
 
 import torch
 
@@ -38,42 +38,9 @@ def have_equal_values(one: Any, other: Any) -> bool:
     return one is other or isinstance(one, (torch.Tensor, int, float, str)) and copies.are_equal(one, other)
 
 
-def merge(values: List[Any], shares: List[float]) -> Any:
-    """What one process would have in place of the parts' values: the mean of numbers, or all rows."""
-    first = values[0]
-    if len(values) == 1:
-        return first
-    if isinstance(first, Mapping):
-        return {key: merge([each[key] for each in values], shares) for key in first}
-    if isinstance(first, (tuple, list)) and all(len(each) == len(first) for each in values) \
-            and all(isinstance(each, (torch.Tensor, float)) for each in first):
-        return type(first)(merge(list(column), shares) for column in zip(*values))
-    if isinstance(first, list):
-        return [item for each in values for item in each]
-    if isinstance(first, torch.Tensor) and first.dim() > 0:
-        return torch.cat(values) if all(each.shape[1:] == first.shape[1:] for each in values) else values
-    if isinstance(first, int) or isinstance(first, torch.Tensor) and not first.is_floating_point():
-        return sum(values)  # a count
-    if isinstance(first, (float, torch.Tensor)) and not all(have_equal_values(one, first) for one in values):
-        return sum(each * (share / sum(shares)) for each, share in zip(values, shares))
-    return first
-
-
-def paths_of(records: List[Record], kind: str) -> List[Path]:
+def _paths_of(records: List[Record], kind: str) -> List[Path]:
     """All that any of the records has "appended" to, or "changed"."""
     return list(dict.fromkeys(path for each in records for path in each[kind]))
-
-
-def merge_parts(records: List[Record], shares: List[float]) -> Record:
-    """The record of a batch from those of its parts. Of a changed attribute, the last part's value stays."""
-    appended = {}
-    for path in paths_of(records, "appended"):
-        lists = [each["appended"][path] for each in records if path in each["appended"]]
-        weights = [share for each, share in zip(records, shares) if path in each["appended"]]
-        is_one_each = all(len(each) == 1 for each in lists)
-        appended[path] = [merge([each[0] for each in lists], weights)] if is_one_each else sum(lists, [])
-    return {"appended": appended,
-            "changed": {path: value for each in records for path, value in each["changed"].items()}}
 
 
 def _name(path: Path) -> str:
@@ -260,7 +227,7 @@ class Changes:
         self.settle()
         count = self._counts.get(stage, 0)
         self._counts.update({stage: count + 1} if stage else {})
-        self._is_thorough = bool(world.size and stage and (count & (count - 1) == 0 or not self._layers))
+        self._is_thorough = bool(stage and (count & (count - 1) == 0 or not self._layers))
         kept = self._session().task.step_loop.kept.objects()
         self._sight.ignored = set(map(id, (*self.data, *seeds.global_generators(),
                                            *filter(seeds.is_generator, kept))))
@@ -379,7 +346,7 @@ class Changes:
         return caches
 
     # ---- after the parts -------------------------------------------------------------------------
-    def apply(self, record: Record) -> None:
+    def _apply(self, record: Record) -> None:
         """Does what one record says."""
         for path, items in record["appended"].items():
             if not isinstance(self._get(path), list):
@@ -394,18 +361,6 @@ class Changes:
         for path in (*record["changed"], *record["appended"]):
             self._changed.setdefault(path[:-1], False)
         self._changed.update(dict.fromkeys(record["appended"], True))
-
-    def apply_after(self, record: Record) -> None:
-        """As apply(), for a batch that began as begin() found the variables, as those before it did."""
-        assert self._watch
-        changed = dict(record["changed"])
-        for path, value in changed.items():
-            holder, now = self._get(path[:-1]), self._get(path)
-            note = self._watch.find(holder)
-            old = (note and note.slots or {}).get(path[-1], getattr(type(holder), str(path[-1]), None))
-            if type(old) is type(now) is type(value) is int:  # a count
-                changed[path] = now + value - old
-        self.apply({**record, "changed": changed})
 
     def _add_own(self, path: Path, is_in_place: bool) -> None:
         """From now on each rank has a value of its own at this path."""
@@ -444,12 +399,12 @@ class Changes:
 
     def apply_ranks(self, records: List[Record]) -> None:
         """Takes the record of each rank."""
-        found = [(kind, path) for kind in ("changed", "appended") for path in paths_of(records, kind)]
+        found = [(kind, path) for kind in ("changed", "appended") for path in _paths_of(records, kind)]
         for kind, path in sorted(found, key=lambda each: len(each[1]) - (each[1][-1] == CONTENTS)):
             self._apply_others(kind, path, records)
         for each in records[1:]:
             self._note_changed(each)
-        self.apply(records[0])
+        self._apply(records[0])
         for path in (path for _, path in found if path in self._of_ranks):
             if type(value := self._get(path)) in (int, float) and value == 0:
                 _put(self._get(path[:-1]), path[-1], _Zero() if type(value) is int else _FloatZero())
@@ -458,7 +413,7 @@ class Changes:
 
     def load_state_dict(self, state: Dict[str, Any]) -> None:
         """onward 0.4 has kept the changed values here."""
-        self.apply({"appended": {}, "changed": state["values"]})
+        self._apply({"appended": {}, "changed": state["values"]})
         self._of_ranks.clear()
         self._of_ranks.update({path: [isinstance(self._get(path), (list, dict)), *others]
                                for path, others in state["ranks"].items()})

@@ -2,57 +2,59 @@
 import contextlib
 import os
 import sys
-from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Sequence, Set
+from typing import Any, Callable, Container, Dict, Iterator, List, Mapping, Optional, Sequence, Set
 
 import torch
 
 from .._data.ranks import RankBatch
-from .._ranks.world import world
+from .._ranks.world import choose_size, world
 from .._runtime.member import Setting, number
 from .._steps import parcels, shared_map
 from .._torch import torch_private
 from .._values import digests, seeds
 from .._values.tensor_pieces import pieces
-from ..task import Task
+from ..task import Task, is_launched
 from . import finished, process, proofs
 from .attributes import replaced
 from .gathering import once_whole
 from .writer import BARRIER, writer
 
-_LEAST_PARTS, _PIECE_NUMBERS = 4, 1 << 22
+_PIECE_NUMBERS = 1 << 22
 _MOST_METRICS, _MOST_NAME_BYTES = 7, 31  # The library has room for 8 names, and one is onward's own.
 _launched: List["Session"] = []
 
 
-def _choose_parts(told: Optional[int], batch_items: Optional[int]) -> int:
-    """Each part costs a pass over the gradient, so there are few. Up to four workers have the same parts."""
-    text = os.environ.get("ONWARD_PARTS")
-    if told is None and text is not None:
-        told = int(text) if text.isdecimal() else 0
-    if told is not None and told < 1:
-        raise ValueError(f"parts is {text if text is not None and not told else told!r}; expected at least 1")
-    parts = max(_LEAST_PARTS, 1 << (process.first_workers() - 1).bit_length())
-    agreed: int = process.agree("parts", told or min(parts, batch_items or parts))
-    if told and told != agreed:
-        raise ValueError(f"parts is {told}, and the task began with {agreed}; expected that, or a new task")
-    return agreed
+def choose_ranks(told: Optional[int], options: Container[str]) -> int:
+    """The ranks of a trainer with these further options. A program that runs alone has one by default.
+
+    For several workers no default is safe, since the number of ranks multiplies the batch of a step.
+    """
+    ranks = choose_size(told)
+    with process.mpi_shown():
+        if (ranks or not is_launched()) and "parts" not in options and "weight" not in options:
+            return ranks or 1
+        if is_launched() and not world.has_task:
+            Task()  # An error then ends the task, with one traceback. Otherwise the program would start again.
+    raise ValueError("onward's trainers need ranks, and take no parts= or weight=; expected `onward run "
+                     "--ranks N' or ranks=N. Each rank has the script's batch, so divide that by N, or keep "
+                     "it with ranks=1. Or take the trainer's own classes, and `onward torchrun' "
+                     "(doc/users/reference/trainers.md)")
 
 
-def _check_ranks(ranks: int, parts: Optional[int]) -> None:
-    if ranks and parts not in (None, ranks):
-        raise ValueError(f"parts is {parts}, and ranks {ranks}; expected only ranks, which are the parts")
+def _check_ranks(ranks: int) -> None:
+    """A stored task that has agreed on parts has cut its batches, and cannot go on with whole ones."""
     agreed = process.agree("ranks", 0 if process.agree("parts", None) else ranks)
     if agreed != ranks:
-        raise ValueError(f"the task began with {agreed or 'no'} ranks, and now has {ranks or 'none'}; "
-                         "expected the same, or a new task")
+        raise ValueError(f"the task began with {agreed or 'no'} ranks, and now has {ranks}; expected "
+                         f"{'the same, or ' if agreed else ''}a new task")
 
 
 class Session:
     """A launched process has one task. A program that runs alone has one for each training."""
 
-    def __init__(self, parts: int, ranks: int, settings: Dict[str, Setting]) -> None:
+    def __init__(self, ranks: int, settings: Dict[str, Setting]) -> None:
         with process.mpi_shown():
-            self.task = Task(None, parts, ranks=ranks or None, **settings)  # type: ignore[arg-type]
+            self.task = Task(ranks=ranks, **settings)  # type: ignore[arg-type]
         self.task.at_end = self._end_script
         self.task.step_loop.catches_up = False
         world.is_writer, world.share, world.write = writer.answer, self._share, self._write_alone
@@ -62,17 +64,16 @@ class Session:
         self.trainings = 0  # that have begun
         self._epochs: Any = None
         self._unsaved: Optional[finished.Result] = None  # Gathering shards pays only if a training follows.
-        self._has_told, self._steps_begun = False, 0
+        self._steps_begun = 0
         self._shown: Set[str] = {"loss"}
 
     @classmethod
-    def open(cls, parts: Optional[int], ranks: int, batch_items: Optional[int],
-             settings: Dict[str, Setting]) -> "Session":
-        """The session of this process. `batch_items` is the size of a batch, if that is known."""
-        _check_ranks(ranks, parts)
+    def open(cls, ranks: int, settings: Dict[str, Setting]) -> "Session":
+        """The session of this process."""
+        _check_ranks(ranks)
         if _launched:
             return _launched[0]
-        session = cls(ranks or _choose_parts(parts, batch_items), ranks, settings)
+        session = cls(ranks, settings)
         if session.task.runtime.is_launched or process.REPETITION in os.environ:
             _launched.append(session)
         return session
@@ -119,7 +120,7 @@ class Session:
         A newcomer has the kept values afterwards.
         """
         self.trainings += 1
-        self._has_told, self._steps_begun = False, 0
+        self._steps_begun = 0
         if process.REPETITION in os.environ:
             return None
         self.task.keep(trainer=progress)
@@ -127,8 +128,8 @@ class Session:
         return None if next(self._epochs, None) is None and self.is_arriving else self._epochs
 
     def begin_pass(self) -> None:
-        """With ranks. Code for the main process may have drawn numbers, and a sampler will."""
-        if self.task.ranks and not self.is_arriving:
+        """Code for the main process may have drawn numbers, and a sampler will."""
+        if not self.is_arriving:
             seeds.restore(self.once(seeds.snapshot))
             if not self._steps_begun and not self.task.step_loop.sharded:
                 self._share_weights()
@@ -213,17 +214,16 @@ class Session:
         self.on_role()
 
     def follow_lineup(self) -> None:
-        """Makes the first worker the writer. With ranks a writer stays one, since scripts rely on that."""
+        """A writer stays one, since scripts rely on that. But it writes nothing while it is a newcomer."""
         if self.is_arriving:
             self.is_writer = False
-            writer.choose(bool(self.task.ranks) and writer.is_chosen)
             self.on_role()
         else:
-            self._set_writer(writer.is_chosen if self.task.ranks else self.task.rank == 0)
+            self._set_writer(writer.is_chosen)
 
     def replace_lost_writer(self) -> None:
         """As follow_lineup(), after a round. All workers must call it."""
-        if self.task.ranks and self.task.runtime.is_launched and not self.is_arriving:
+        if self.task.runtime.is_launched and not self.is_arriving:
             if self.task.runtime.sum_over_workers(1, lambda: [writer.is_chosen]) != [1]:
                 writer.choose(self.task.rank == 0)
         self.follow_lineup()
@@ -259,7 +259,7 @@ class Session:
             self._set_writer(True)
             return work()
 
-        results = self._on_chosen(as_writer) if self.task.ranks else []
+        results = self._on_chosen(as_writer)
         result = results[0] if results else self.task.once(as_writer)
         self._set_writer(has_worked)
         if not self.task.step_loop.source:
@@ -296,12 +296,6 @@ class Session:
         """The writer's answer to a question on which workers may differ, such as one about the time."""
         return decision() if self.is_arriving else self.once(decision)
 
-    def map(self, work: Callable[[Any], Any], items: Sequence[Any]) -> List[Any]:
-        """As Task.map()."""
-        results = self.task.map(work, items)
-        self.follow_lineup()
-        return results
-
     def map_ranks(self, work: Callable[[int], Any],
                   accepts: Callable[[List[Any]], bool] = lambda _results: True) -> List[Any]:
         """work(rank) as each rank, shared out."""
@@ -316,16 +310,8 @@ class Session:
         if self.task.runtime.phase == "forward":
             self.task.runtime.busy()
 
-    def tell_batch(self, items: int) -> None:
-        """Prints how the batch is shared out, before this process's first step."""
-        if self.is_writer and not self._has_told:
-            print(f"onward: a batch of {items} items is the batch of all workers. It is cut into "
-                  f"{self.task.parts} parts, which they share out (ONWARD_PARTS sets that)",
-                  file=sys.__stderr__, flush=True)
-        self._has_told = True
-
     def begin_ranks(self, what: str, batch: RankBatch) -> None:
-        """Is called before each step with ranks. An optimizer has its state only in the second."""
+        """Is called before each step. An optimizer has its state only in the second."""
         self._steps_begun += 1
         ranks, steps = self.task.ranks, self.task.step_loop
         if self._steps_begun <= 2 and not steps.sharded:
@@ -335,7 +321,7 @@ class Session:
             return
         if steps.index == 0 and not proofs.prove_ranks_differ(batch):
             self.warn("the ranks have the same first batch, as they have under torchrun with equal seeds")
-        if self.is_writer:
+        if self.is_writer and ranks > 1:
             print(f"onward: {what} trains as under `torchrun --nproc-per-node {ranks}'. The workers play "
                   f"those {ranks} ranks, each with its own whole batches", file=sys.__stderr__, flush=True)
 

@@ -111,9 +111,7 @@ class Writer:
         self._is_chosen = is_writer
 
     def answer(self) -> bool:
-        """`is_chosen` for the script. A script of onward 0.3 may prepare its files on every worker."""
-        if not world.size and self._is_chosen is None:
-            return True
+        """`is_chosen` for the script."""
         if not self.is_chosen and not self.is_in_trainer and not self.has_skipped_work:
             frame = process.script_frame()
             self.has_skipped_work = _asks_itself(frame) and (self.has_trained or _stores_result(frame))

@@ -27,8 +27,7 @@ def _is_cache(value: Any) -> bool:
     leaves: List[Any] = []
     map_leaves(value, leaves.append)
     tensors = [each for each in leaves if isinstance(each, torch.Tensor)]
-    return _LARGE < sum(each.numel() for each in tensors if each.is_floating_point()
-                        and (each.requires_grad or not world.size))
+    return _LARGE < sum(each.numel() for each in tensors if each.is_floating_point() and each.requires_grad)
 
 
 class Effects:
@@ -56,7 +55,7 @@ class Effects:
                 if options or not self._defers or not isinstance(arguments[0], torch.Tensor) \
                         or sys._getframe(1).f_globals.get("__name__") not in _DEFERRING:
                     return gather(*arguments, **options)
-                return tape.gather(arguments[0], lambda own: _join([own] * max(world.size, 1)))
+                return tape.gather(arguments[0], lambda own: _join([own] * world.size))
             return method
 
         state = self._trainer.state
@@ -68,16 +67,13 @@ class Effects:
         record.update(tape=tape.dump(), logs=self.logs, tokens_seen=state.num_input_tokens_seen - seen)
         state.num_input_tokens_seen = seen
 
-    def resolve(self, records: List[Record]) -> None:
-        """Puts the gathered metrics into the records."""
-        gathered = Gathered([each.pop("tape") for each in records], _join)
-        for each in records:
-            each.update({kind: gathered.resolve(each[kind]) for kind in ("appended", "changed", "logs")})
-
     def accepts(self, records: List[Record]) -> bool:
-        """As resolve(), for ranks. False: they have to run again, and will then defer nothing."""
-        if not Gathered([each["tape"] for each in records], _join).is_valid():
+        """Puts the gathered metrics into the records. False: the ranks must run again, and defer nothing."""
+        gathered = Gathered([each["tape"] for each in records], _join)
+        if not gathered.is_valid():
             self._defers = False
             return False
-        self.resolve(records)
+        for each in records:
+            del each["tape"]
+            each.update({kind: gathered.resolve(each[kind]) for kind in ("appended", "changed", "logs")})
         return True

@@ -10,7 +10,7 @@ from ..trainers import private_names
 
 NAMES = {"Trainer": "_move_model_to_device _load_rng_state _load_from_checkpoint _save_checkpoint "
                     "_load_optimizer_and_scheduler _maybe_log_save_evaluate _total_loss_scalar "
-                    "_globalstep_last_logged _prepare_input current_flos get_batch_samples gather_function "
+                    "_globalstep_last_logged _prepare_input current_flos get_batch_samples "
                     "set_initial_training_values current_gradient_accumulation_steps "
                     "model_accepts_loss_kwargs floating_point_ops",
          "CallbackHandler": "call_event train_dataloader"}

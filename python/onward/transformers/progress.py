@@ -31,10 +31,9 @@ class Place:
 class Progress:
     """Feeds the Trainer's loop from task.steps(), and is kept for newcomers and checkpoints."""
 
-    def __init__(self, trainer: Any, session: Session, data: Any, changes: Changes,
-                 others: Dict[str, Any]) -> None:
-        """data(epoch, skipped) gives the steps of an epoch. `others` have a state_dict(), too."""
-        self._trainer, self._session, self._data, self._others = trainer, session, data, others
+    def __init__(self, trainer: Any, session: Session, data: Any, changes: Changes) -> None:
+        """data(epoch, skipped) gives the steps of an epoch."""
+        self._trainer, self._session, self._data = trainer, session, data
         self.place, self._changes = Place(), changes
         self.carried_loss = 0.0  # the running loss, which a newcomer has yet to give to its loop
         self._steps: Any = None
@@ -51,8 +50,7 @@ class Progress:
                 "optimizer": getattr(trainer.optimizer, "optimizer", trainer.optimizer),
                 **({"scaler": scaler} if scaler else {}),
                 "helpers": attributes.find_helpers(self._callbacks(), trainer.model),
-                **({"modules": attributes.find_modules(trainer, trainer.model)} if self._session.task.ranks
-                   else {})}
+                "modules": attributes.find_modules(trainer, trainer.model)}
 
     def watch_variables(self) -> None:
         """Is called when the Trainer has made all its objects, and before its callbacks begin."""
@@ -71,8 +69,7 @@ class Progress:
                 "state": {name: value for name, value in vars(trainer.state).items()
                           if name not in _OF_PROCESS},
                 "counters": {name: getattr(trainer, name) for name in private.COUNTERS
-                             if hasattr(trainer, name)},
-                **{name: each.state_dict() for name, each in self._others.items()}}
+                             if hasattr(trainer, name)}}
 
     def load_state_dict(self, state: Dict[str, Any]) -> None:
         trainer = self._trainer
@@ -85,8 +82,6 @@ class Progress:
             attributes.load(callback, each)
         if "attributes" in state:
             self._changes.load_state_dict(state["attributes"])
-        for name in self._others.keys() & state.keys():
-            self._others[name].load_state_dict(state[name])
         self._changes.load(self._changes.state)
 
     def write_entry(self, folder: str) -> None:

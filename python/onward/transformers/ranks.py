@@ -12,8 +12,8 @@ from .._ranks import exchange
 from .._ranks.world import world
 from .._values import copies, seeds
 from ..trainers.attributes import replaced
-from ..trainers.lookahead import Wrapper
 from ..trainers.session import Session
+from ..trainers.wrapper import Wrapper
 from . import rank_loaders
 from .effects import Effects
 
@@ -121,7 +121,7 @@ class RankSteps:
         self._session.task.metric("loss", loss)
         return {**record, "operations": operations, "tokens": tokens}
 
-    def run(self, training_step: Callable[..., Any], model: Any, _count: Any) -> float:
+    def run(self, training_step: Callable[..., Any], model: Any) -> float:
         """Leaves the step's gradient, and returns its loss."""
         trainer, task = self._trainer, self._session.task
         with contextlib.ExitStack() as stack:

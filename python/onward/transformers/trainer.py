@@ -11,15 +11,15 @@ import torch
 import transformers
 
 from .._ranks import distributed
-from .._ranks.world import choose_size, world
+from .._ranks.world import world
 from .._runtime.member import Setting
 from .._torch.gpu_choice import IS_CONTROLLER
 from ..trainers import process, sharding
 from ..trainers.attributes import replaced
 from ..trainers.beginnings import sparing_files
 from ..trainers.gathering import once_whole
-from ..trainers.session import Session
-from . import fsdp, parts, private
+from ..trainers.session import Session, choose_ranks
+from . import fsdp, private
 from .callbacks import Events, share_log_directory
 from .effects import Effects
 from .progress import Progress
@@ -36,15 +36,15 @@ def _refuse_unsupported(args: Any) -> None:
              "enable_jit_checkpoint": getattr(args, "enable_jit_checkpoint", False),
              f"optim={optimizer}": "lomo" in optimizer or "layerwise" in optimizer,  # step within backward()
              f"{args.n_gpu} GPUs in one worker": args.n_gpu > 1,
-             "a start by torchrun or accelerate launch": args.world_size != max(world.size, 1),
+             "a start by torchrun or accelerate launch": args.world_size != world.size,
              "use_vllm": getattr(args, "use_vllm", False)}
     for name, is_used in found.items():
         if is_used:
             raise ValueError(f"onward's Trainer does not support {name}; expected a Trainer for one device, "
-                             "and a start by `onward run -n WORKERS' (doc/users/reference/trainers.md)")
+                             "and a start by `onward run --ranks N' (doc/users/reference/trainers.md)")
     generated = getattr(args, "generation_batch_size", None)
-    if world.size and generated and generated != (args.per_device_train_batch_size * world.size
-                                                  * getattr(args, "steps_per_generation", 1)):
+    if generated and generated != (args.per_device_train_batch_size * world.size
+                                   * getattr(args, "steps_per_generation", 1)):
         raise ValueError(f"{type(args).__name__} was made for another number of ranks; expected `onward run "
                          f"--ranks {world.size}' in place of ranks={world.size}")
 
@@ -68,14 +68,13 @@ def _on_all(name: str) -> Callable[..., Any]:
 class _Shared(private.Trainer):
     _session: Session
 
-    def __init__(self, *arguments: Any, parts: Optional[int] = None, ranks: Optional[int] = None,
+    def __init__(self, *arguments: Any, ranks: Optional[int] = None,
                  onward_settings: Optional[Dict[str, Setting]] = None, **options: Any) -> None:
         args = options.get("args", arguments[1] if len(arguments) > 1 else None)
         private.check()
         _pass_on_rewritten()
-        world.size = choose_size(ranks)
-        if world.size:
-            distributed.install()
+        world.size = choose_ranks(ranks, options)
+        distributed.install()
         with contextlib.ExitStack() as stack:
             if args is not None:
                 _refuse_unsupported(args)
@@ -85,15 +84,13 @@ class _Shared(private.Trainer):
                 stack.enter_context(replaced(args, fsdp=None, fsdp_plugin_args=None))
             if IS_CONTROLLER or is_sharded:
                 stack.enter_context(replaced(self, _move_model_to_device=lambda *_: None))
-            if world.size and world.is_main() and not process.is_first():  # for the callbacks' on_init_end()
+            if world.is_main() and not process.is_first():  # for the callbacks' on_init_end()
                 stack.enter_context(sparing_files())
             super().__init__(*arguments, **options)
         if self.args.fsdp and self.optimizer is not None:
             raise ValueError("fsdp makes new parameters, so it does not support `optimizers'; expected "
                              "optimizer_cls_and_kwargs, or a create_optimizer() of your own")
-        self._open_session = functools.partial(
-            Session.open, parts, world.size,
-            self.args.train_batch_size * self.args.gradient_accumulation_steps, onward_settings or {})
+        self._open_session = functools.partial(Session.open, world.size, onward_settings or {})
         self._use(self._open_session())
         self._effects = Effects(self, lambda: self._session)
         self._unseen = 0  # micro-batches of the step, by training_step()
@@ -122,12 +119,8 @@ class _Shared(private.Trainer):
             sharding.find_mesh(self._session.task, self.args.device)
         with self._session.in_trainer(), contextlib.ExitStack() as stack:
             session = self._session
-            kept: Dict[str, Any] = {}
-            if session.task.ranks:
-                self._sharing: Any = RankSteps(self, session, self._effects, stack)
-            else:
-                self._sharing = kept["cutting"] = parts.CutSteps(self, session, self._effects)
-            self._progress = Progress(self, session, self._sharing.data, self._effects.changes, kept)
+            self._sharing = RankSteps(self, session, self._effects, stack)
+            self._progress = Progress(self, session, self._sharing.data, self._effects.changes)
             session.replace_lost_writer()
             if self._progress.is_finished:
                 return self._load_finished()
@@ -184,7 +177,7 @@ class _Shared(private.Trainer):
             super()._load_optimizer_and_scheduler(checkpoint)
 
     def set_initial_training_values(self, *arguments: Any, **options: Any) -> Any:
-        with world.playing(0 if world.size else None):  # A loader asks for the ranks, for its length.
+        with world.playing(0):  # A loader asks for the ranks, for its length.
             values = super().set_initial_training_values(*arguments, **options)
         self._progress.place.steps_per_epoch = values[1]
         return values
@@ -194,8 +187,8 @@ class _Shared(private.Trainer):
         self._way_in.close()
         if batch is None:
             return [], None
-        device = "cpu" if world.size else device  # The ranks' counts are added on the host.
-        batches, count = self._sharing.begin(batch, lambda some: inherited(iter(some), num_batches, device))
+        # The ranks' counts are added on the host.
+        batches, count = self._sharing.begin(batch, lambda some: inherited(iter(some), num_batches, "cpu"))
         self._unseen = len(batches)
         return batches, count
 
@@ -207,9 +200,9 @@ class _Shared(private.Trainer):
         if self._unseen > 0:
             return loss
         model.train()
-        total = self._sharing.run(training_step, model, num_items_in_batch)
+        total = self._sharing.run(training_step, model)
         self._session.replace_lost_writer()
-        for logs in self._session.task.collected[0]["logs"] if world.size else ():
+        for logs in self._session.task.collected[0]["logs"]:
             _Shared.log(self, logs)
         carried, self._progress.carried_loss = self._progress.carried_loss, 0.0
         return loss + carried + torch.tensor(total, dtype=loss.dtype)
@@ -229,13 +222,14 @@ class _Shared(private.Trainer):
 
         session.follow_lineup()
         session.announce_work()
-        if session.task.ranks and not (self.args.fsdp and getattr(self.args, "predict_with_generate", False)):
-            return Evaluation(self, session, self._effects, dataloader).run(loop)
-        return parts.evaluate(self, session, self._effects, dataloader, loop)
+        if self.args.fsdp and getattr(self.args, "predict_with_generate", False):
+            # All workers must run the model equally often, which generate() does only for the same batch.
+            return loop(dataloader)
+        return Evaluation(self, session, self._effects, dataloader).run(loop)
 
     # ---- files and logs --------------------------------------------------------------------------
     def is_world_process_zero(self) -> bool:
-        return world.is_main() if world.size or hasattr(self, "_session") else process.is_first()
+        return world.is_main()
 
     is_local_process_zero = is_world_process_zero
 
@@ -315,13 +309,13 @@ class Trainer(_Shared):
     """transformers.Trainer, with these further arguments.
 
     Args:
-        ranks: Trains as so many processes of torchrun would, on any number of workers. Without ranks,
-            per_device_train_batch_size is the batch of all workers.
-        parts: Without ranks, the items of a step are cut into so many.
+        ranks: Trains as so many processes of torchrun would, on any number of workers. The default is that
+            of `onward run --ranks`, or 1 for a program that runs alone.
         onward_settings: The other settings of onward.Task.
 
     Raises:
-        ValueError: The TrainingArguments ask for something that onward does not support.
+        ValueError: The TrainingArguments ask for something that onward does not support, or a launched
+            program has no ranks.
         RuntimeError: This release of transformers lacks a private name that onward needs.
     """
 

@@ -1,6 +1,6 @@
 /* checkpoint_named.c - shows each tensor of a Python program under its own name.
  *
- * The module onward (python/onward/_batches/state.py) concatenates all tensors of one type in one
+ * Tasks of task.batches, which releases up to 0.8 had, keep all tensors of one type in one
  * array. The array state.text gives their positions in JSON. Here each tensor becomes a virtual
  * dataset over its part of that array, such as model/0.weight, for h5py, h5dump and people. onward
  * itself never reads these datasets, so an unreadable state.text loses only the named views. */

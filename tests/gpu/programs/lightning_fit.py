@@ -33,10 +33,10 @@ class Net(lightning.LightningModule):
 
 
 model, x = Net(), torch.randn(64, 16)
-loader = torch.utils.data.DataLoader(torch.utils.data.TensorDataset(x, x[:, :5].argmax(1)), 16)
+loader = torch.utils.data.DataLoader(torch.utils.data.TensorDataset(x, x[:, :5].argmax(1)), 8)
 trainer = lightning.Trainer(
-    strategy=OnwardStrategy(**{"auto_wrap_policy": {torch.nn.Linear}} if has("fsdp") else {}), max_epochs=3,
-    precision="16-mixed", default_root_dir=NOTES, logger=False, enable_progress_bar=False,
+    strategy=OnwardStrategy(ranks=2, **{"auto_wrap_policy": {torch.nn.Linear}} if has("fsdp") else {}),
+    max_epochs=3, precision="16-mixed", default_root_dir=NOTES, logger=False, enable_progress_bar=False,
     enable_model_summary=False)
 trainer.fit(model, loader, loader)
 assert trainer.validate(model, loader, verbose=False)[0]["accuracy"] > 0.6

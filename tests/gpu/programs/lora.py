@@ -39,9 +39,9 @@ model = peft.get_peft_model(model,
 first_tokens = torch.randint(4 if has("tiny") else 400, (4 * STEPS, 1))  # A random model learns only a few.
 data = [{"input_ids": each, "labels": each} for each in first_tokens + torch.arange(6)]
 arguments = transformers.TrainingArguments(
-    str(NOTES / "out"), max_steps=STEPS, per_device_train_batch_size=4, learning_rate=3e-3, logging_steps=8,
+    str(NOTES / "out"), max_steps=STEPS, per_device_train_batch_size=1, learning_rate=3e-3, logging_steps=8,
     save_strategy="no", disable_tqdm=True, report_to=[])
-trainer = Trainer(model, arguments, train_dataset=data, callbacks=[Pace()])
+trainer = Trainer(model, arguments, train_dataset=data, callbacks=[Pace()], ranks=4)
 trainer.train()
 losses = [each["loss"] for each in trainer.state.log_history if "loss" in each]
 report(model, reserved_mb=torch.cuda.max_memory_reserved() >> 20, gain=losses[0] - losses[-1])

@@ -10,7 +10,7 @@ try_trainer() {
     replace=spare options='--spares 1' finish three 3 'kill:worker=1@step=11,kill:worker=0@step=22,kill:worker=0@step=31' \
         "$trainer" "$work/three.d"
     same three; lost three 3; no_steps_lost three
-    grep -q 'a batch of 24 items is the batch of all workers. It is cut into 4 parts' "$work/three.log" || fail "three: no first line"
+    grep -q 'The workers play those 4 ranks, each with its own whole batches' "$work/three.log" || fail "three: no first line"
     [ "$(query --slurp 'any(.. | objects; has("loss"))' "$work/three/metrics.jsonl")" = true ] || fail "three: no loss among the metrics"
 
     export PAUSE_S=0.4 PAUSE_UNTIL="$work/all/ckpt/step-*.h5" # a checkpoint is committed before the loss

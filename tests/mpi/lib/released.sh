@@ -14,3 +14,15 @@ compile_released() { # PROGRAM [LIBRARIES]: compiles PROGRAM.c with that release
     ${CC:-cc} -std=gnu11 -I. "$1.c" -o "$1" -L"$libraries" -Wl,-rpath,"$libraries" ${2:--lonward} \
         $(pkg-config --cflags --libs ompi-c) -lm 2>"$work/$1.log" || fail "$PWD/$1.c does not compile"
 }
+loads_whole() { # The tasks in expected-loads are of interfaces that are gone. Each line has the sum of all their numbers.
+    while read -r task sum; do
+        python3 - "runs/$task" "$sum" >"$work/load-$task.log" 2>&1 <<'END' || fail "onward.load does not read all of $task"
+import sys, onward
+def total(value):
+    if isinstance(value, (dict, list, tuple)):
+        return sum(map(total, value.values() if isinstance(value, dict) else value))
+    return float(abs(value).sum()) if hasattr(value, "sum") else 0
+assert abs(total(onward.load(sys.argv[1])) - float(sys.argv[2])) < 1e-6
+END
+    done <expected-loads
+}

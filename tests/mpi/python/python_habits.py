@@ -1,8 +1,7 @@
 """Habits of training scripts that the loop of python_train.py does not have.
 
-    usual        load(step, part) draws random numbers, a step is skipped, the state has NumPy's scalars and a
-                 Counter, and one tensor is large
-    accumulate   the optimizer steps in every second run of the body
+The parts draw random numbers, a step is skipped, the state has NumPy's scalars and a Counter, and one tensor
+is large. With the argument `accumulate', the gradients of two steps add up.
 """
 import collections
 import sys
@@ -37,11 +36,12 @@ torch.manual_seed(1)
 model = torch.nn.Linear(600, 500)
 optimizer = torch.optim.SGD(model.parameters(), lr=0.1, momentum=0.9)
 tally = Tally()
-for x in task.batches(lambda step, part: torch.rand(2, 600), model=model, optimizer=optimizer, tally=tally):
+task.keep(model=model, optimizer=optimizer, tally=tally)
+for batch in task.steps([range(8)] * 12):
     if sys.argv[1] == "usual" or task.step % 2 == 0:
         model.zero_grad()
-    model(x).pow(2).mean().backward()
+    for items in task.split(batch):
+        model(torch.rand(len(items), 600)).pow(2).mean().backward()
     if task.step % 2 == 1:
         optimizer.step()
-    if sys.argv[1] == "usual":
-        tally.update()
+    tally.update()

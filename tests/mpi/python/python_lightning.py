@@ -57,11 +57,11 @@ model, held_out = Net(), DataLoader(rows[200:], batch_size=7)
 settings = {"backend": os.environ["BACKEND"]} if "BACKEND" in os.environ else {}
 settings.update({"model": {"auto_wrap_policy": {nn.Linear}}, "optimizer": {"shard_optimizer": True}}
                 .get(os.environ.get("SHARDS"), {}))
-trainer = pl.Trainer(strategy=OnwardStrategy(**settings), max_epochs=6, log_every_n_steps=1,
+trainer = pl.Trainer(strategy=OnwardStrategy(ranks=4, **settings), max_epochs=6, log_every_n_steps=1,
                      logger=pl.loggers.CSVLogger(folder, name="logs"), accumulate_grad_batches=2,
                      callbacks=[pl.callbacks.ModelCheckpoint(monitor="f1", mode="max", save_top_k=2,
                                                              enable_version_counter=False)])
-trainer.fit(model, DataLoader(rows[:200], batch_size=24, shuffle=True), held_out)
+trainer.fit(model, DataLoader(rows[:200], batch_size=6, shuffle=True), held_out)
 trainer.save_checkpoint(f"{folder}/final.ckpt")
 weights = Net.load_from_checkpoint(f"{folder}/final.ckpt").state_dict().values()
 digest = hashlib.sha256(b"".join(each.numpy().tobytes() for each in weights))

@@ -59,10 +59,10 @@ def transformers(net):
             return torch.utils.data.SequentialSampler(ROWS)
 
     settings = TrainingArguments(
-        NOTES / "out", per_device_train_batch_size=8, gradient_accumulation_steps=2, num_train_epochs=9,
+        NOTES / "out", per_device_train_batch_size=2, gradient_accumulation_steps=2, num_train_epochs=9,
         eval_strategy="epoch", save_strategy="epoch", metric_for_best_model="loss", report_to=[],
         use_cpu=True, disable_tqdm=True)
-    InOrder(net, settings, train_dataset=ROWS, eval_dataset=ROWS[:8],
+    InOrder(net, settings, train_dataset=ROWS, eval_dataset=ROWS[:8], ranks=4,
             callbacks=[EarlyStoppingCallback()]).train()
 
 
@@ -84,9 +84,10 @@ def lightning(net):
 
     module = Module()
     module.net = net
-    pl.Trainer(strategy=OnwardStrategy(), max_epochs=9, accumulate_grad_batches=2, logger=False,
+    in_order = torch.utils.data.DistributedSampler(ROWS, 4, 0, shuffle=False)
+    pl.Trainer(strategy=OnwardStrategy(ranks=4), max_epochs=9, accumulate_grad_batches=2, logger=False,
                callbacks=pl.pytorch.callbacks.EarlyStopping("level", patience=1), enable_checkpointing=False,
-               enable_progress_bar=False).fit(module, torch.utils.data.DataLoader(ROWS, 8))
+               enable_progress_bar=False).fit(module, torch.utils.data.DataLoader(ROWS, 2, sampler=in_order))
 
 
 def main(_settings=None):

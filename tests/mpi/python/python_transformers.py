@@ -35,13 +35,13 @@ model = transformers.GPT2LMHeadModel(transformers.GPT2Config(
     vocab_size=32, n_positions=12, n_embd=16, n_layer=1, n_head=2, bos_token_id=0, eos_token_id=0))
 arguments = transformers.TrainingArguments(
     f"{folder}/saved", use_cpu=True, report_to="tensorboard", num_train_epochs=6, learning_rate=0.01,
-    per_device_train_batch_size=12, gradient_accumulation_steps=2, warmup_steps=3, logging_steps=4,
+    per_device_train_batch_size=3, gradient_accumulation_steps=2, warmup_steps=3, logging_steps=4,
     eval_strategy="steps", eval_steps=6, save_steps=6, save_total_limit=2, load_best_model_at_end=True,
     **({"fsdp": True, "eval_on_start": True} if os.environ.get("SHARDS") == "model" else {}))
 settings = {"backend": os.environ["BACKEND"]} if "BACKEND" in os.environ else {}
 settings["shard_optimizer"] = os.environ.get("SHARDS") == "optimizer"
 trainer = Trainer(model, arguments, train_dataset=rows[:200], eval_dataset=rows[200:], callbacks=[Pause()],
-                  onward_settings=settings)
+                  ranks=4, onward_settings=settings)
 trainer.train()
 trainer.save_model(f"{folder}/final")
 final_loss = trainer.evaluate()["eval_loss"]

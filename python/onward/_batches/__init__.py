@@ -1,1 +1,0 @@
-"""The older loop over task.batches(), which repeats a step after a loss."""
