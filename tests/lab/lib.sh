@@ -191,6 +191,7 @@ completed() { [ -e "$work/$1/complete.json" ] || fail "$1 has no completion reco
 not_completed() { [ ! -e "$work/$1/complete.json" ] || fail "$1 has a completion record"; }
 sum() { "$onward" ckpt sum "$1" 2>"$work/sum.log" || fail "no sum of $1"; }
 equal() { [ "$(sum "$1")" = "$(sum "$2")" ] || fail "$1 and $2 differ"; }
+equal_bits() { cmp "$work/$1/bits" "$work/$2/bits" || fail "$1 and $2 differ"; } # as python_bits.py writes them
 
 # ---- stories that several scenarios tell -----------------------------------------------------
 

@@ -264,6 +264,12 @@ def test_manual_optimization(same, alike):
     alike(lambda _task: fit(OnwardStrategy(ranks=4), lambda: Gan(True), lambda: [DataLoader(rows(24), 3)]))
 
 
+def test_manual_optimization_logs_the_norm_of_all_ranks():
+    expected = fit("auto", Gan, lambda: [DataLoader(rows(8), 8)])
+    result = fit(OnwardStrategy(ranks=2), Gan, lambda: [DataLoader(rows(8), 4)])
+    assert result["norm"] == pytest.approx(expected["norm"], abs=2e-5)
+
+
 def written(strategy, folder):
     saver = pl.callbacks.ModelCheckpoint(monitor="val_loss", save_top_k=2, save_last="link")
     fit(strategy, Classifier, logger=pl.loggers.CSVLogger(folder), enable_checkpointing=True,
@@ -366,7 +372,7 @@ def test_other_devices_than_the_ranks_are_refused():
 
 @pytest.mark.parametrize("settings", [{"parts": 4}, {"weight": "sum", "ranks": 2}])
 def test_settings_that_would_cut_a_batch_are_refused(settings):
-    with pytest.raises(ValueError, match="take no parts= or weight=; expected `onward run --ranks N'"):
+    with pytest.raises(ValueError, match="take no (parts|weight)=; expected `onward run --ranks N'"):
         OnwardStrategy(**settings)
 
 

@@ -33,6 +33,6 @@ rm "$work/slow"
 
 job_ends 200 "$job" COMPLETED 0:0
 no_steps_lost power
-equal reference power
+equal_bits reference power
 nothing_runs n0 n1 n3
 clean_nodes n0 n1 n3

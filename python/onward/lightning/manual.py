@@ -14,7 +14,8 @@ from .._data.ranks import RankBatch
 from .._ranks.world import world
 from .._values import seeds
 from ..task import Task
-from .effects import Effects
+from ..trainers.changes import have_equal_values
+from .effects import Effects, Record
 from .private import pl
 
 Gradients = List[Optional[torch.Tensor]]
@@ -43,6 +44,18 @@ def _set_values(tensors: List[torch.Tensor], values: List[torch.Tensor]) -> None
     for tensor, value in zip(tensors, values):
         # `data' keeps a weight's count of changes, which split() watches.
         (tensor.data if isinstance(tensor, torch.nn.Parameter) else tensor.detach()).copy_(value)
+
+
+def _mend_logs(leading: Record, rehearsals: List[Record]) -> None:
+    """A rehearsal lacks the summed gradient, so it would log 0 as the norm of that, say.
+
+    Such a value is equal on all ranks, and is taken from the leading call.
+    """
+    for right, *entries in zip(leading["logs"], *(each["logs"] for each in rehearsals)):
+        if all(each["name"] == right["name"] and have_equal_values(each["value"], entries[0]["value"])
+               for each in entries):
+            for each in entries:
+                each["value"] = right["value"]
 
 
 class _Settings:
@@ -90,11 +103,12 @@ class ManualStep:
     def lead(self) -> None:
         """Runs the step. Afterwards task.collected has the records of the ranks."""
         piece = self._batch.cut(0, world.size)
-        with world.playing(0), self._effects.recording(piece):
+        with world.playing(0), self._effects.recording(piece) as record:
             self._run(piece)
             if self._backwards == 0:
                 self.share_backward()
         _set_values(self._buffers, self._last_buffers)
+        _mend_logs(record, self._task.collected)
 
     def share_backward(self) -> None:
         """Takes the place of the leading call's backward()."""

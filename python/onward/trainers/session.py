@@ -29,16 +29,16 @@ def choose_ranks(told: Optional[int], options: Container[str]) -> int:
 
     For several workers no default is safe, since the number of ranks multiplies the batch of a step.
     """
-    ranks = choose_size(told)
+    ranks, cutting = choose_size(told), [name for name in ("parts", "weight") if name in options]
     with process.mpi_shown():
-        if (ranks or not is_launched()) and "parts" not in options and "weight" not in options:
+        if (ranks or not is_launched()) and not cutting:
             return ranks or 1
         if is_launched() and not world.has_task:
-            Task()  # An error then ends the task, with one traceback. Otherwise the program would start again.
-    raise ValueError("onward's trainers need ranks, and take no parts= or weight=; expected `onward run "
-                     "--ranks N' or ranks=N. Each rank has the script's batch, so divide that by N, or keep "
-                     "it with ranks=1. Or take the trainer's own classes, and `onward torchrun' "
-                     "(doc/users/reference/trainers.md)")
+            # An error ends an open task, with one traceback. A stored task opens only with its own parts.
+            Task(parts=process.agree("parts", None) or process.first_workers(), ranks=told)
+    raise ValueError(f"onward's trainers {f'take no {cutting[0]}=' if cutting else 'need ranks'}; expected "
+                     "`onward run --ranks N' or ranks=N, each rank with the script's batch (ranks=1 keeps "
+                     "it), or a plain trainer under `onward torchrun'")
 
 
 def _check_ranks(ranks: int) -> None:

@@ -163,6 +163,7 @@ flip() { # FILE: one bit in its middle
 completed() { [ -e "$work/$1/complete.json" ] || fail "$1 has no completion record"; }
 sum() { "$onward" ckpt sum --dir "$work" "$1" 2>"$work/sum.err" || fail "no sum of $1: $(cat "$work/sum.err")"; }
 equal() { [ "$(sum "$1")" = "$(sum "$2")" ] || fail "$1 and $2 differ"; }
+equal_bits() { cmp "$work/$1/bits" "$work/$2/bits" || fail "$1 and $2 differ"; } # as python_bits.py writes them
 lost() { [ "$(events "$1" lost)" = "$2" ] || fail "$1 lost $(events "$1" lost) members, expected $2"; }
 past() { status_is "$1" ".step >= $2"; } # TASK STEP
 steps_of() { status_of "$1" step | grep . || echo 0; }

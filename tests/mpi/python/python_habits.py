@@ -13,6 +13,8 @@ task = onward.Task(steps=12, parts=4)
 import numpy  # noqa: E402: the process that leads the others does not come here
 import torch  # noqa: E402
 
+from python_bits import write_bits  # noqa: E402
+
 
 class Tally:
     """Relies on the types of what it has saved."""
@@ -45,3 +47,4 @@ for batch in task.steps([range(8)] * 12):
     if task.step % 2 == 1:
         optimizer.step()
     tally.update()
+write_bits(task, model, optimizer, tally)

@@ -4,6 +4,7 @@ The files NOTES/ILLNESS name what happens. Each training accumulates gradients, 
 """
 import contextlib
 import hashlib
+import os
 import pathlib
 import sys
 
@@ -12,7 +13,6 @@ from torch import nn
 
 KIND, NOTES, HAS_HYDRA = sys.argv[1], pathlib.Path(sys.argv[2]), "hydra" in sys.argv
 ROWS = [{"x": torch.arange(4.0).add(i).sin(), "labels": torch.tensor(i)} for i in range(96)]
-is_wrong = False
 
 
 def strikes(illness):
@@ -26,13 +26,14 @@ class Net(nn.Module):
         self.layers = nn.Sequential(nn.Linear(4, 8), nn.BatchNorm1d(8), nn.Dropout(0.1), nn.Linear(8, 1))
 
     def forward(self, x, labels):
-        global is_wrong
         loss, items = (self.layers(x)[:, 0] - labels.cos()).square().mean(), labels.tolist()
         if not self.training:
             return {"loss": 0 * loss}
         if 34 in items and strikes("error") or 58 in items and (NOTES / "bad-item").exists():
             raise LookupError("no such item")
-        is_wrong = is_wrong or 42 in items and strikes("wrong")
+        if 42 in items and strikes("wrong"):
+            os.environ["IS_WRONG"] = "yes"  # A variable would be the rank's, and follow it to other workers.
+        is_wrong = "IS_WRONG" in os.environ
         return {"loss": loss * (torch.nan if 66 in items and strikes("nan") else 1.01 if is_wrong else 1)}
 
 

@@ -15,6 +15,8 @@ task = onward.Task(steps=60, parts=4, seed=5)
 
 import torch  # noqa: E402: the process that leads the others does not come here
 
+from python_bits import write_bits  # noqa: E402
+
 
 class Noisy(torch.utils.data.Dataset):
     """Items that are a little different each time."""
@@ -79,3 +81,4 @@ for epoch in task.epochs(12):
         average.update_parameters(model)
         total.update(model[0].weight)
 assert model.mask.tolist() == [60, -torch.inf], model.mask
+write_bits(task, model, optimizer, schedule, average, scaler, total, generator)
