@@ -1,8 +1,12 @@
 """A loop for one process, with much of what changes from step to step in real ones: BatchNorm, dropout, Adam
 with a schedule, clipped gradients, two backward() for each part, an average of the model, bfloat16 with a
 gradient scaler (which PyTorch has for GPUs alone: it does nothing on a processor), a random generator of its
-own, and a DataLoader whose dataset draws random numbers in processes of its own."""
+own, and a DataLoader whose dataset draws random numbers in processes of its own.
+
+With the argument `shared', all workers take the first GPU.
+"""
 import os
+import sys
 import time
 
 import onward
@@ -43,7 +47,7 @@ class Total:
 
 device = os.environ.get("ONWARD_TEST_DEVICE", "cpu")
 if device == "cuda":
-    torch.cuda.set_device(task.local_rank)
+    torch.cuda.set_device(0 if "shared" in sys.argv else task.local_rank)
 torch.manual_seed(1)
 model = torch.nn.Sequential(torch.nn.Linear(10, 32), torch.nn.BatchNorm1d(32), torch.nn.Tanh(),
                             torch.nn.Dropout(0.2), torch.nn.Linear(32, 1)).to(device)
