@@ -10,10 +10,11 @@ from typing import Any, Callable, Dict, List, Optional
 
 import torch
 
+from .._data.ranks import RankBatch
 from .._ranks.world import world
-from .._steps.parts import Weight
-from .._values import cutting, seeds
+from .._values import seeds
 from ..task import Task
+from ..trainers.changes import have_equal_values
 from .effects import Effects, Record
 from .private import pl
 
@@ -45,6 +46,18 @@ def _set_values(tensors: List[torch.Tensor], values: List[torch.Tensor]) -> None
         (tensor.data if isinstance(tensor, torch.nn.Parameter) else tensor.detach()).copy_(value)
 
 
+def _mend_logs(leading: Record, rehearsals: List[Record]) -> None:
+    """A rehearsal lacks the summed gradient, so it would log 0 as the norm of that, say.
+
+    Such a value is equal on all ranks, and is taken from the leading call.
+    """
+    for right, *entries in zip(leading["logs"], *(each["logs"] for each in rehearsals)):
+        if all(each["name"] == right["name"] and have_equal_values(each["value"], entries[0]["value"])
+               for each in entries):
+            for each in entries:
+                each["value"] = right["value"]
+
+
 class _Settings:
     """All that a rehearsal may change, apart from tensors."""
 
@@ -73,15 +86,11 @@ class _Settings:
 class ManualStep:
     """One batch. `run(piece)` calls training_step()."""
 
-    def __init__(self, module: pl.LightningModule, task: Task, effects: Effects, weight: Weight,
-                 batch: Any, run: Callable[[Any], Any]) -> None:
+    def __init__(self, module: pl.LightningModule, task: Task, effects: Effects, batch: RankBatch,
+                 run: Callable[[Any], Any]) -> None:
         self._module, self._task, self._effects, self._batch, self._run = module, task, effects, batch, run
         self._parameters: List[torch.Tensor] = list(module.parameters())
         self._buffers = list(module.buffers())
-        self._items = range(cutting.count_items(batch) or 0)
-        self._parts = {self._items[cutting.span(len(self._items), part, task.parts)]: part
-                       for part in range(task.parts)}
-        self._weight = weight
         self._settings, self._first_buffers = _Settings(module), _values(self._buffers)
         self._last_buffers = self._first_buffers
         self._weights = [_values(self._parameters)]  # at first, and after each step of an optimizer
@@ -91,22 +100,15 @@ class ManualStep:
         self._passed: Dict[str, int] = {}
         self._gradients: Gradients = []
 
-    def _piece(self, items: range) -> Any:
-        return cutting.cut(self._batch, len(self._items), self._parts[items], self._task.parts)
-
-    def _weigh(self, items: range) -> Any:
-        assert callable(self._weight)
-        return self._weight(self._piece(items))
-
-    def lead(self) -> Record:
-        """Runs the step. Returns the leading call's record; task.collected has those of the parts."""
-        piece = self._piece(next(iter(self._parts)))
-        with world.playing(0 if world.size else None), self._effects.recording(piece) as record:
+    def lead(self) -> None:
+        """Runs the step. Afterwards task.collected has the records of the ranks."""
+        piece = self._batch.cut(0, world.size)
+        with world.playing(0), self._effects.recording(piece) as record:
             self._run(piece)
             if self._backwards == 0:
                 self.share_backward()
         _set_values(self._buffers, self._last_buffers)
-        return record
+        _mend_logs(record, self._task.collected)
 
     def share_backward(self) -> None:
         """Takes the place of the leading call's backward()."""
@@ -116,8 +118,8 @@ class ManualStep:
             self._weights[-1] = weights  # The program may have clipped them since its optimizer stepped.
         _set_values(self._buffers, self._first_buffers)
         self.is_rehearsal = True
-        for items in self._task.split(self._items, self._weigh if callable(self._weight) else self._weight):
-            self._rehearse(items)
+        for ranks in self._task.split(range(world.size)):
+            self._rehearse(ranks.start)
             settings.restore()
             _set_values(self._parameters, weights)
             take_gradients(self._parameters)
@@ -130,14 +132,14 @@ class ManualStep:
         add_gradients(self._parameters, held)
         add_gradients(self._parameters, total)
 
-    def _rehearse(self, items: range) -> None:
+    def _rehearse(self, rank: int) -> None:
         self._settings.restore()
         _set_values(self._parameters, self._weights[0])
         self._passed, self._gradients = {"backward": 0, "step": 0}, []
         # All rehearsals of a part draw the same numbers, as one call would.
         seed = self._task.step_loop.position.seed or 0
-        seeds.plant(seeds.mix(seed, self._task.step, -2, self._parts[items]))
-        piece = self._piece(items)
+        seeds.plant(seeds.mix(seed, self._task.step, -2, rank))
+        piece = self._batch.cut(rank, world.size)
         with self._effects.recording(piece) as record:
             record["output"] = self._run(piece)
         self._task.collect(record)
