@@ -15,7 +15,8 @@ from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 VERSION = 2
 READY, NEEDS_MPI, RELAY, REFUSED = range(1, 5)
 SUM_BEGIN, SUM_ADD, BUSY, GIVE_UP, SAVED, WARN, OFFERED, WRITTEN = range(32, 40)
-NEXT, SUM_BUFFER, SUM_END, SHARE, OK, POLL, WAITING, DISCARD, KEEP, TOTAL, ONCE, GO_BACK = range(48, 60)
+NEXT, SUM_BUFFER, SUM_END = range(48, 51)
+OK, POLL, WAITING, DISCARD, KEEP, TOTAL, ONCE, GO_BACK = range(52, 60)
 END, SAVE, OFFER, WRITE = range(64, 68)
 HEAD = struct.Struct("=iiqqq")
 ROLE = struct.Struct("=8q")

@@ -57,8 +57,7 @@ enum wire_kind {
     WIRE_NEXT = 48,  /* metrics, each a double and a name with its NUL; see struct wire_role */
     WIRE_SUM_BUFFER, /* answer: the buffer's file, and its place there as `a` */
     WIRE_SUM_END,    /* b: place of the total in the exchange */
-    WIRE_SHARE,      /* the bytes, in both directions */
-    WIRE_OK,
+    WIRE_OK = 52,
     WIRE_POLL,
     WIRE_WAITING,
     WIRE_DISCARD,

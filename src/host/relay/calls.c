@@ -217,12 +217,6 @@ static void take_call(struct relay *relay)
     case WIRE_SUM_BUFFER:
         give_buffer(relay);
         break;
-    case WIRE_SHARE: {
-        struct wire_head head = {.kind = WIRE_SHARE};
-        head.code = onward_share(ow, message->bytes, message->size);
-        calls_answer(relay, head, message->bytes, message->size, -1);
-        break;
-    }
     case WIRE_OK:
         answer_code(relay, onward_ok(ow));
         break;

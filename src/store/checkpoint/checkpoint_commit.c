@@ -367,8 +367,6 @@ int checkpoint_write_master(const struct checkpoint_commit *commit, const struct
     image.fence = fence;
     code = fill_master(&image, commit, error);
     if (code == ONWARD_OK)
-        checkpoint_show_tensors(&image, commit);
-    if (code == ONWARD_OK)
         code = put_metric(image.file, commit->metric, error);
     if (code == ONWARD_OK)
         code = image_save(&image, path, NULL, NULL, error);

@@ -42,10 +42,6 @@ int checkpoint_fill_shard(struct image *image, const struct checkpoint_id *id,
                           const struct checkpoint_array *arrays, uint32_t array_count,
                           uint32_t rank, uint32_t size, struct error *error);
 
-/* Adds a named dataset to the master for each tensor of a Python program; see checkpoint_named.c.
- * The master must already hold its arrays. Tensors that cannot be shown are left out. */
-void checkpoint_show_tensors(const struct image *image, const struct checkpoint_commit *commit);
-
 /* Returns ONWARD_ERR_INPUT if the two arrays differ in type or shape. The message begins with
  * `where` and gives both shapes. */
 int checkpoint_check_shape(const char *where, const struct checkpoint_array *stored,

@@ -12,7 +12,6 @@ libstore_la_SOURCES += \
 	src/store/checkpoint/checkpoint_mark.c \
 	src/store/checkpoint/checkpoint_master.c \
 	src/store/checkpoint/checkpoint_master.h \
-	src/store/checkpoint/checkpoint_named.c \
 	src/store/checkpoint/checkpoint_npz.c \
 	src/store/checkpoint/checkpoint_part.c \
 	src/store/checkpoint/checkpoint_part.h \
