@@ -17,6 +17,7 @@ if name == "empty":
         ends[step] = time.perf_counter()
 else:
     import torch
+    torch.manual_seed(0)
     width, depth, items = (256, 3, 128) if name == "small" else (2500, 4, 4)
     model = torch.nn.Sequential(*(layer for _ in range(depth)
                                   for layer in (torch.nn.Linear(width, width), torch.nn.Tanh())))
