@@ -38,4 +38,5 @@ try:
 except MemoryError:
     sys.exit(1)
 assert total[0] == 64
-task.step_parts.doubts.record("a doubt")
+if sys.argv[2:] == ["doubt"]:
+    task.step_parts.doubts.record("a doubt")

@@ -156,7 +156,7 @@ START_TEST(a_late_failure_earns_a_restart_only_if_a_host_was_lost)
     static struct task task;
     static struct mpirun mpirun;
     static struct monitor monitor = {.task = &task, .mpirun = &mpirun};
-    const struct plain_settings settings = {.final_statuses = ""};
+    const struct plain_settings settings = {.restart_file = "ckpt.*", .final_statuses = ""};
     struct plain plain = {.task = &task, .mpirun = &mpirun, .settings = &settings, .opened = true};
     static struct job_step no_step;
     struct cause cause = {.job_step = &no_step,
