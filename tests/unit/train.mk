@@ -3,7 +3,6 @@ unit_tests += \
 	tests/unit/apps/train/test_config \
 	tests/unit/apps/train/test_dataset \
 	tests/unit/apps/train/test_features \
-	tests/unit/apps/train/test_gram_kernel \
 	tests/unit/apps/train/test_mlp \
 	tests/unit/apps/train/test_network \
 	tests/unit/apps/train/test_optimizer \
@@ -18,8 +17,6 @@ tests_unit_apps_train_test_dataset_CPPFLAGS = $(train_test_cppflags)
 tests_unit_apps_train_test_dataset_LDADD = $(train_test_ldadd)
 tests_unit_apps_train_test_features_CPPFLAGS = $(train_test_cppflags)
 tests_unit_apps_train_test_features_LDADD = $(train_test_ldadd)
-tests_unit_apps_train_test_gram_kernel_CPPFLAGS = $(train_test_cppflags)
-tests_unit_apps_train_test_gram_kernel_LDADD = $(train_test_ldadd)
 tests_unit_apps_train_test_mlp_SOURCES = tests/unit/apps/train/test_mlp.c tests/unit/apps/train/test_train_reader.h \
 	tests/unit/apps/train/fake_onward.c tests/unit/apps/train/fake_onward.h
 tests_unit_apps_train_test_mlp_CPPFLAGS = $(train_test_cppflags)

@@ -31,7 +31,6 @@ libtrain_la_SOURCES = \
 	src/apps/train/base/product.c \
 	src/apps/train/base/product.h \
 	src/apps/train/base/product_avx2.c \
-	src/apps/train/base/product_avx512.c \
 	src/apps/train/base/product_kernel.c \
 	src/apps/train/base/product_kernel.h \
 	src/apps/train/base/product_shape.h \
@@ -65,9 +64,7 @@ libtrain_la_SOURCES = \
 	src/apps/train/predict/predict.h \
 	src/apps/train/predict/predict_data.c \
 	src/apps/train/predict/predict_members.c \
-	src/apps/train/ridge/blocks.h \
-	src/apps/train/ridge/gram_kernel.c \
-	src/apps/train/ridge/gram_kernel.h
+	src/apps/train/ridge/blocks.h
 libridge_la_CPPFLAGS = $(libtrain_la_CPPFLAGS)
 libridge_la_CFLAGS = $(libtrain_la_CFLAGS)
 libridge_la_LIBADD = $(SCALAPACK_LIBS) $(BLAS_LIBS) $(MPI_LIBS)

@@ -29,7 +29,6 @@ struct trial {
 };
 
 struct multiplier {
-    const struct product_kernel *kernel;
     float *scratch, *copies;
     size_t copied_count; /* of the floats in `copies` */
     struct kept_factor kept[MAX_KEPT];
@@ -38,20 +37,11 @@ struct multiplier {
     int trial_count;
 };
 
-/* A wrong choice only fails its trials. */
-static const struct product_kernel *choose_kernel(void)
-{
-    if (blas_core_is_zen())
-        return &product_zen;
-    return blas_core_is("skylakex") ? &product_skylakex : &product_cooperlake;
-}
-
 /* The scratch is not cleared, so it takes no memory where it is never used. */
 struct multiplier *multiplier_create(void)
 {
     struct multiplier *multiplier = calloc(1, sizeof *multiplier);
     if (multiplier && (multiplier->scratch = pages_allocate(MULTIPLIER_BYTES)) != NULL) {
-        multiplier->kernel = choose_kernel();
         multiplier->copies = multiplier->scratch + PRODUCT_SCRATCH_FLOATS;
         return multiplier;
     }
@@ -85,7 +75,7 @@ static void multiply_by_sgemm(const struct product *product)
 
 static void multiply_by_kernel(struct multiplier *multiplier, const struct product *product)
 {
-    product_kernel_run(multiplier->kernel, product, multiplier->scratch, RIGHT_COPY_BLOCKS);
+    product_kernel_run(product, multiplier->scratch, RIGHT_COPY_BLOCKS);
 }
 
 /* Both factors are read from the same random numbers. Returns false if memory is short. */
@@ -113,7 +103,7 @@ static bool is_same_shape(const struct product_shape *a, const struct product_sh
 
 bool multiplier_uses_kernel(struct multiplier *multiplier, const struct product_shape *shape)
 {
-    if (!multiplier->kernel->fits(shape) || openblas_get_num_threads() > 1)
+    if (!blas_core_is_zen() || !product_kernel_fits(shape) || openblas_get_num_threads() > 1)
         return false;
     for (int i = 0; i < multiplier->trial_count; i++)
         if (is_same_shape(&multiplier->trials[i].shape, shape))
@@ -128,7 +118,7 @@ bool multiplier_uses_kernel(struct multiplier *multiplier, const struct product_
 size_t multiplier_most_parts(struct multiplier *multiplier, const struct product_shape *shape)
 {
     size_t most = multiplier_uses_kernel(multiplier, shape)
-                      ? multiplier->kernel->depth / shape->terms
+                      ? PRODUCT_BLOCK_TERMS / shape->terms
                       : PRODUCT_SCRATCH_FLOATS / (shape->rows * shape->columns);
     return most < 1 ? 1 : most < PRODUCT_MAX_PARTS ? most : PRODUCT_MAX_PARTS;
 }
@@ -184,9 +174,9 @@ void product_compute_constant(struct multiplier *multiplier, const struct produc
     bool copies = multiplier_uses_kernel(multiplier, &product->shape);
     float *copy = copies ? find_copy(multiplier, product) : NULL;
     if (copy)
-        product_kernel_run(multiplier->kernel, product, copy, RIGHT_COPY_KEPT);
+        product_kernel_run(product, copy, RIGHT_COPY_KEPT);
     else if (copies && (copy = reserve_copy(multiplier, product)) != NULL)
-        product_kernel_run(multiplier->kernel, product, copy, RIGHT_COPY_WHOLE);
+        product_kernel_run(product, copy, RIGHT_COPY_WHOLE);
     else
         product_compute(multiplier, product);
 }

@@ -1,6 +1,6 @@
 /* product.h - the matrix products of a network, with the bits of sgemm.
  *
- * A faster kernel (product_kernel.h) replaces sgemm for some shapes. Each shape is
+ * On Zen, a faster kernel (product_kernel.h) replaces sgemm for some shapes. Each shape is
  * first tried on random numbers with both. The kernel is used only if all bits agree, so a task
  * never depends on which of the two computed it. */
 #ifndef TRAIN_PRODUCT_H

@@ -14,8 +14,8 @@
 
 /* A strip is LANES columns of a block, and a band is BAND_ROWS rows. A narrow tile covers one
  * strip, and a wide tile two. */
-enum { LANES = 8, TILE_ROWS = 6, SHORT_TILE_ROWS = 4, BAND_ROWS = 2 * TILE_ROWS };
-enum { DEPTH = 320 };
+enum { LANES = PRODUCT_LANES, TILE_ROWS = 6, SHORT_TILE_ROWS = 4, BAND_ROWS = 2 * TILE_ROWS };
+enum { DEPTH = PRODUCT_BLOCK_TERMS };
 
 /* Holds a tile's sums of 1, 2 and 4 earlier parts, until a sum of as many parts follows. */
 struct waiting {
@@ -235,7 +235,7 @@ static void multiply_block(struct product_block band, size_t rows)
         (is_transposed ? multiply_short_transposed : multiply_short_in_place)(band, rows);
 }
 
-static void multiply(struct product_block block, size_t rows, size_t count)
+void product_kernel_multiply(struct product_block block, size_t rows, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         multiply_block(block, rows);
@@ -245,12 +245,10 @@ static void multiply(struct product_block block, size_t rows, size_t count)
 }
 
 /* With a multiple of 32 columns, every block has an even number of strips. */
-static bool fits(const struct product_shape *shape)
+bool product_kernel_fits(const struct product_shape *shape)
 {
     return __builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma") &&
            shape->rows % SHORT_TILE_ROWS == 0 && shape->columns % (4 * LANES) == 0 &&
            shape->terms > 0;
 }
-
-const struct product_kernel product_zen = {DEPTH, LANES, LANES, fits, multiply};
 #endif

@@ -1,4 +1,5 @@
-/* product_kernel.h - cuts a matrix product into sgemm's blocks, and hands them to a kernel.
+/* product_kernel.h - cuts a matrix product into sgemm's blocks, and hands them to the
+ * kernel for AVX2 (product_avx2.c). It rounds as the sgemm that OpenBLAS has for Zen.
  *
  * sgemm copies both factors and clears the result. Here only the right factor is copied, and that
  * copy can serve several products. */
@@ -9,9 +10,12 @@
 
 #include "apps/train/base/product_shape.h"
 
-/* A block has at most this many terms and columns. */
-enum { PRODUCT_BLOCK_TERMS = 448, PRODUCT_BLOCK_COLUMNS = 320 };
+/* A block of sgemm has at most this many terms and columns. */
+enum { PRODUCT_BLOCK_TERMS = 320, PRODUCT_BLOCK_COLUMNS = 320 };
 enum { PRODUCT_SCRATCH_FLOATS = PRODUCT_BLOCK_TERMS * PRODUCT_BLOCK_COLUMNS };
+
+/* A vector holds this many floats. A strip is as many columns of a block. */
+enum { PRODUCT_LANES = 8 };
 
 /* Some terms and some columns of a product, for all of its rows. */
 struct product_block {
@@ -20,26 +24,18 @@ struct product_block {
     size_t part_terms;
     const float *left;
     size_t row_stride, term_stride; /* of the left factor */
-    const float *right;             /* [strips, terms, strip_columns] */
+    const float *right;             /* [strips, terms, PRODUCT_LANES] */
     float *result;
     size_t result_stride;
     bool adds;        /* The result already holds the sums of earlier terms. */
     bool is_leftmost; /* The block begins with the first column. */
 };
 
-struct product_kernel {
-    size_t depth;         /* sgemm sums at most this many terms at a time. */
-    size_t lanes;         /* sgemm rounds its blocks of terms to a multiple of this. */
-    size_t strip_columns; /* 8, 16, 32 or 64 */
-    /* Returns whether this processor runs the kernel, and the kernel takes this shape. */
-    bool (*fits)(const struct product_shape *shape);
-    /* Multiplies the block with `count` left factors of `rows` rows, one behind the other. */
-    void (*multiply)(struct product_block block, size_t rows, size_t count);
-};
+/* Returns whether this processor runs the kernel, and the kernel takes this shape. */
+bool product_kernel_fits(const struct product_shape *shape);
 
-/* Each rounds as the sgemm that OpenBLAS has under this name. The last two need AVX-512, and differ
- * only in their depth. */
-extern const struct product_kernel product_zen, product_skylakex, product_cooperlake;
+/* Multiplies the block with `count` left factors of `rows` rows, one behind the other. */
+void product_kernel_multiply(struct product_block block, size_t rows, size_t count);
 
 /* Says what happens to the memory for the copy of the right factor. */
 enum right_copy {
@@ -49,8 +45,7 @@ enum right_copy {
 };
 
 /* Overwrites the result of a product that fits the kernel. A sum of several parts needs
- * RIGHT_COPY_BLOCKS, and at most kernel->depth terms in all parts together. */
-void product_kernel_run(const struct product_kernel *kernel, const struct product *product,
-                        float *copy, enum right_copy kind);
+ * RIGHT_COPY_BLOCKS, and at most PRODUCT_BLOCK_TERMS terms in all parts together. */
+void product_kernel_run(const struct product *product, float *copy, enum right_copy kind);
 
 #endif

@@ -177,29 +177,13 @@ static struct factors pick(const struct ridge *ridge, const struct take *take, u
         rows, ridge->column_part, stride, take_width(take), blocks_count(&take->first), count};
 }
 
-/* The kernel reads its columns from the whole rows, so only the targets are picked for it. */
-static void multiply_rows(const struct ridge *ridge, uint64_t first, uint64_t count)
-{
-    struct take take = take_of(ridge, ridge->role.rank, false);
-    const struct blocks columns = take.first;
-    bool uses_kernel = ridge->kernel && count == BLAS_ZEN_DGEMM_DEPTH;
-    take.first.extent = uses_kernel ? 0 : columns.extent;
-    const struct factors factors = pick(ridge, &take, first, count);
-    if (uses_kernel)
-        gram_kernel_add(ridge->kernel, factors.down, factors.down_stride, &columns,
-                        onward_part(ridge->ow, ridge->gram, NULL));
-    else
-        multiply_gram(ridge, &factors);
-    multiply_moments(ridge, &factors);
-}
-
 /* In a grid of one row every worker needs all of Z. A few rows at a time stay in the cache for all
  * their products. The rows are cut only where BLAS cuts them itself, which keeps the bits. */
 static int gather_and_multiply(struct ridge *ridge, uint64_t samples)
 {
     bool is_alone = ridge->role.size == 1;
-    bool cuts = is_alone ? ridge->kernel != NULL : blas_core_is_zen();
-    uint64_t depth = cuts ? BLAS_ZEN_DGEMM_DEPTH : samples;
+    uint64_t depth = !is_alone && blas_core_is_zen() ? BLAS_ZEN_DGEMM_DEPTH : samples;
+    const struct take take = take_of(ridge, ridge->role.rank, false);
     const struct grid_runs rows = {ridge->z, (int)(ridge->terms + ridge->targets),
                                    ridge->made.rows};
     onward_mark_wait(ridge->ow, true);
@@ -209,7 +193,9 @@ static int gather_and_multiply(struct ridge *ridge, uint64_t samples)
         if (!onward_ok(ridge->ow))
             return ONWARD_ERR_LOST;
         count = samples - first < 2 * depth ? samples - first : depth;
-        multiply_rows(ridge, first, count);
+        const struct factors factors = pick(ridge, &take, first, count);
+        multiply_gram(ridge, &factors);
+        multiply_moments(ridge, &factors);
     }
     return code;
 }

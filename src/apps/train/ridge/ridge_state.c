@@ -152,8 +152,6 @@ static void release_work(struct ridge *ridge)
         free(*all[i]);
         *all[i] = NULL;
     }
-    gram_kernel_destroy(ridge->kernel);
-    ridge->kernel = NULL;
     free(ridge->made.rows);
     ridge->made = (struct ridge_made){.step = -1};
 }
@@ -212,9 +210,6 @@ int ridge_take_role(struct ridge *ridge, const struct onward_role *role, struct 
     if (!ridge->made.rows || make_work(ridge) != ONWARD_OK)
         return error_set(error, ONWARD_ERR_MEMORY, "no memory for the features of a batch of %lld",
                          (long long)ridge->config->batch);
-    /* Smaller systems have small products, for which OpenBLAS may round in another way. */
-    if (ridge->grid_rows == 1 && ridge->block == RIDGE_MOST_BLOCK)
-        ridge->kernel = gram_kernel_create(ridge->terms);
     return ONWARD_OK;
 }
 

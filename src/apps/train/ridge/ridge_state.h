@@ -13,7 +13,6 @@
 #include "apps/train/base/feature_map.h"
 #include "apps/train/base/train_config.h"
 #include "apps/train/ridge/blocks.h"
-#include "apps/train/ridge/gram_kernel.h"
 #include "mpi/grid.h"
 #include "onward.h"
 
@@ -59,8 +58,7 @@ struct ridge {
     int grid_rows;
     struct ridge_share share;
     struct ridge_made made;
-    struct grid *grid;          /* NULL until it is needed */
-    struct gram_kernel *kernel; /* NULL: BLAS adds to Z'Z */
+    struct grid *grid; /* NULL until it is needed */
 
     /* Work space. z holds rows of Z with their targets.
      * The exchange sends from `packed`, and fills row_part and column_part. */

@@ -10,10 +10,9 @@
 #include "apps/train/base/random.h"
 #include "run_suite.h"
 
-/* The AVX-512 kernels pass their trial for the first AVX512_SHAPES shapes, and the AVX2 kernel for
- * the next AVX2_SHAPES. They have one, two and three blocks of terms, and every kind of last tile.
- */
-enum { AVX512_SHAPES = 11, AVX2_SHAPES = 10 };
+/* The kernel passes its trial for KERNEL_SHAPES shapes from FIRST_KERNEL_SHAPE on. They have one,
+ * two and three blocks of terms, and every kind of last tile. */
+enum { FIRST_KERNEL_SHAPE = 11, KERNEL_SHAPES = 10 };
 static const struct product_shape shapes[] = {
     {35, 96, 1000, TRANSPOSED_NONE},  {37, 672, 449, TRANSPOSED_RIGHT},
     {101, 160, 901, TRANSPOSED_LEFT}, {785, 96, 53, TRANSPOSED_LEFT},
@@ -138,25 +137,23 @@ START_TEST(several_parts_have_the_bits_of_single_ones)
 }
 END_TEST
 
-static void check_kernel(const struct product_kernel *kernel, const struct product *product)
+static void check_kernel(const struct product *product)
 {
     static float scratch[PRODUCT_SCRATCH_FLOATS];
     size_t wrong = 0;
     random_uniform(7, 5, 1.0F, result, result_count);
-    product_kernel_run(kernel, product, scratch, RIGHT_COPY_BLOCKS);
+    product_kernel_run(product, scratch, RIGHT_COPY_BLOCKS);
     for (size_t i = 0; i < result_count; i++)
         wrong += !(fabsf(result[i] - expected[i]) <= 1e-3F);
     ck_assert_uint_eq(wrong, 0);
 }
 
 /* The tests above pass with a broken kernel too, because sgemm then takes over. */
-START_TEST(each_kernel_that_fits_multiplies)
+START_TEST(the_kernel_multiplies_what_fits)
 {
-    const struct product_kernel *kernels[] = {&product_zen, &product_skylakex, &product_cooperlake};
     const struct product product = prepare(shapes[_i]);
-    for (size_t i = 0; i < sizeof kernels / sizeof *kernels; i++)
-        if (kernels[i]->fits(&product.shape))
-            check_kernel(kernels[i], &product);
+    if (product_kernel_fits(&product.shape))
+        check_kernel(&product);
 }
 END_TEST
 
@@ -172,13 +169,9 @@ END_TEST
 /* Other versions of OpenBLAS may add in another order, and a kernel then fails its trial. */
 static void add_trials(TCase *cases)
 {
-    if (!strstr(openblas_get_config(), "0.3.29 "))
-        return;
-    if (blas_core_is_avx512())
-        tcase_add_loop_test(cases, the_kernel_passes_its_trial, 0, AVX512_SHAPES);
-    if (blas_core_is_zen())
-        tcase_add_loop_test(cases, the_kernel_passes_its_trial, AVX512_SHAPES,
-                            AVX512_SHAPES + AVX2_SHAPES);
+    if (strstr(openblas_get_config(), "0.3.29 ") && blas_core_is_zen())
+        tcase_add_loop_test(cases, the_kernel_passes_its_trial, FIRST_KERNEL_SHAPE,
+                            FIRST_KERNEL_SHAPE + KERNEL_SHAPES);
 }
 
 int main(void)
@@ -193,7 +186,7 @@ int main(void)
                         sizeof shapes / sizeof *shapes);
     tcase_add_loop_test(cases, several_parts_have_the_bits_of_single_ones, 0,
                         sizeof shapes / sizeof *shapes);
-    tcase_add_loop_test(cases, each_kernel_that_fits_multiplies, 0, sizeof shapes / sizeof *shapes);
+    tcase_add_loop_test(cases, the_kernel_multiplies_what_fits, 0, sizeof shapes / sizeof *shapes);
     add_trials(cases);
     suite_add_tcase(suite, cases);
     return run_suite(suite);
