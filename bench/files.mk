@@ -66,12 +66,6 @@ bench-ranks: all
 	@for part in memory thousand standstill; do builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/ranks-lab $$part || exit; done
 EXTRA_DIST += bench/ranks-lab
 
-# Training on data larger than memory. It needs root, fio, h5py and DATA_GB free in $TMPDIR.
-DATA_GB = 50
-bench-data: all
-	@$(SHELL) $(srcdir)/bench/data . $(DATA_GB)
-EXTRA_DIST += bench/data
-
 # What failures cost a PyTorch training, beside torchrun and torchft; see doc/users/reference/bench.md. It needs root.
 bench-goodput: all
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput

@@ -2,7 +2,6 @@ unit_tests += \
 	tests/unit/store/rundir/test_rundir_files \
 	tests/unit/store/rundir/test_rundir \
 	tests/unit/store/rundir/test_rundir_life \
-	tests/unit/store/io/test_read_queue \
 	tests/unit/store/io/test_summed \
 	tests/unit/store/checkpoint/test_checkpoint \
 	tests/unit/store/checkpoint/test_copy \
@@ -26,7 +25,6 @@ unit_tests += \
 	tests/unit/store/checkpoint/test_mark \
 	tests/unit/store/checkpoint/test_no_room \
 	tests/unit/apps/train/data/test_reader \
-	tests/unit/apps/train/data/test_reader_chunks \
 	tests/unit/store/result/test_result \
 	tests/unit/store/checkpoint/test_retain \
 	tests/unit/store/checkpoint/test_slab \
@@ -104,8 +102,6 @@ tests_unit_store_checkpoint_test_no_room_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_no_room_LDADD = $(store_test_ldadd)
 tests_unit_apps_train_data_test_reader_CPPFLAGS = $(store_test_cppflags)
 tests_unit_apps_train_data_test_reader_LDADD = $(store_test_ldadd)
-tests_unit_apps_train_data_test_reader_chunks_CPPFLAGS = $(store_test_cppflags)
-tests_unit_apps_train_data_test_reader_chunks_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_slab_SOURCES = tests/unit/store/checkpoint/test_slab.c tests/unit/store/slab_fixture.h tests/unit/store/store_fixture.h
 tests_unit_store_checkpoint_test_slab_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_slab_LDADD = $(store_test_ldadd)
@@ -123,5 +119,3 @@ tests_unit_store_checkpoint_test_fence_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_retain_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_retain_LDADD = $(store_test_ldadd)
 script_tests += tests/unit/store/checkpoint/ckpt.sh tests/unit/apps/train/import/import.sh
-tests_unit_store_io_test_read_queue_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_io_test_read_queue_LDADD = $(store_test_ldadd)

@@ -15,8 +15,6 @@ libstore_la_SOURCES += \
 	src/store/io/image.c \
 	src/store/io/image.h \
 	src/store/io/image_place.h \
-	src/store/io/read_queue.c \
-	src/store/io/read_queue.h \
 	src/store/io/record.h \
 	src/store/io/record_read.c \
 	src/store/io/record_write.c \

@@ -105,7 +105,9 @@ int h5_fail_reading(struct error *error, const char *format, ...)
 hid_t h5_open_file(const char *path)
 {
     H5_AUTO hid_t access = H5Pcreate(H5P_FILE_ACCESS);
-    if (access < 0 || H5Pset_file_locking(access, false, true) < 0)
+    /* With its sieve buffer, HDF5 would fetch 64 KiB for each shuffled row of a data set. */
+    if (access < 0 || H5Pset_file_locking(access, false, true) < 0 ||
+        H5Pset_sieve_buf_size(access, 0) < 0)
         return H5I_INVALID_HID;
     return H5Fopen(path, H5F_ACC_RDONLY, access);
 }

@@ -15,7 +15,7 @@
 #include "store/io/h5.h"
 
 /* HDF5 leaves these driver numbers to applications. */
-enum { IMAGE_DRIVER_NUMBER = 600, SUMMED_DRIVER_NUMBER = 601, LOCATING_DRIVER_NUMBER = 602 };
+enum { IMAGE_DRIVER_NUMBER = 600, SUMMED_DRIVER_NUMBER = 601 };
 /* Large datasets begin on a page, since writes that straddle pages are slower. */
 enum { PAGE_BYTES = 4096, LARGE_BYTES = 64 * PAGE_BYTES };
 
@@ -25,7 +25,6 @@ struct backing {
     int *write_errno;
     struct summed_file *summed;
     struct error *error;
-    struct file_span *span;
 };
 
 struct driver_file {
@@ -136,15 +135,6 @@ static herr_t summed_read(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t
     return code == ONWARD_OK ? 0 : fail(H5E_VFL, "its bytes cannot be read");
 }
 
-static herr_t locating_read(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t address,
-                            size_t size, void *buffer)
-{
-    if (type != H5FD_MEM_DRAW)
-        return fd_read(base, type, transfer, address, size, buffer);
-    *backing_of(base)->span = (struct file_span){address, size};
-    return 0;
-}
-
 /* HDF5 requires a write callback even of a read-only driver. */
 static herr_t refuse_write(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t address,
                            size_t size, const void *buffer)
@@ -219,15 +209,4 @@ hid_t summed_driver_open(struct summed_file *summed, struct error *error)
                                 .write = refuse_write,
                                 .fl_map = H5FD_FLMAP_DICHOTOMY};
     return open_read_only(summed->path, &description, SUMMED_DRIVER_NUMBER, &backing);
-}
-
-hid_t locating_driver_open(int fd, struct file_span *span)
-{
-    const struct backing backing = {.fd = fd, .span = span};
-    H5FD_class_t description = {.name = "onward_locating",
-                                .get_eof = fd_get_eof,
-                                .read = locating_read,
-                                .write = refuse_write,
-                                .fl_map = H5FD_FLMAP_DICHOTOMY};
-    return open_read_only(description.name, &description, LOCATING_DRIVER_NUMBER, &backing);
 }

@@ -1,5 +1,5 @@
-/* h5_driver.h - three HDF5 file drivers. One lays out an image (image.h), one reads a file with
- * block checksums (summed_file.h), and one tells where in a file HDF5 would read. */
+/* h5_driver.h - two HDF5 file drivers. One lays out an image (image.h), and one reads a file with
+ * block checksums (summed_file.h). */
 #ifndef STORE_H5_DRIVER_H
 #define STORE_H5_DRIVER_H
 
@@ -15,13 +15,5 @@ hid_t image_driver_create(int fd, int *write_errno, hid_t creation);
  * arguments must outlive the file: *error receives the reason whenever a block cannot be read.
  * Returns a negative value on failure. */
 hid_t summed_driver_open(struct summed_file *summed, struct error *error);
-
-struct file_span {
-    uint64_t offset, bytes;
-};
-
-/* Opens the HDF5 file in fd read-only. A read of a dataset's elements reads nothing: it stores
- * their place in *span. fd and *span must outlive the file. Returns a negative value on failure. */
-hid_t locating_driver_open(int fd, struct file_span *span);
 
 #endif

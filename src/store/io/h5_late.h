@@ -14,11 +14,6 @@
 
 #include "config.h"
 
-#if H5_VERSION_GE(2, 0, 0) /* HDF5 2 gave this name to a function with other parameters. */
-#undef H5Dread_chunk
-#define H5Dread_chunk H5Dread_chunk1
-#endif
-
 #ifdef HDF5_SONAME /* without this macro, HDF5 is linked as usual */
 
 /* Returns the address of an HDF5 function or variable. If the library is missing, the process exits
@@ -36,7 +31,6 @@ uintptr_t h5_late(const char *name);
 #define H5Aread H5_LATE(H5Aread)
 #define H5Awrite H5_LATE(H5Awrite)
 #define H5Dcreate2 H5_LATE(H5Dcreate2)
-#define H5Dget_access_plist H5_LATE(H5Dget_access_plist)
 #define H5Dget_create_plist H5_LATE(H5Dget_create_plist)
 #define H5Dget_offset H5_LATE(H5Dget_offset)
 #define H5Dget_space H5_LATE(H5Dget_space)
@@ -44,11 +38,6 @@ uintptr_t h5_late(const char *name);
 #define H5Dget_type H5_LATE(H5Dget_type)
 #define H5Dopen2 H5_LATE(H5Dopen2)
 #define H5Dread H5_LATE(H5Dread)
-#if H5_VERSION_GE(2, 0, 0)
-#define H5Dread_chunk1 H5_LATE(H5Dread_chunk1)
-#else
-#define H5Dread_chunk H5_LATE(H5Dread_chunk)
-#endif
 #define H5Dvlen_reclaim H5_LATE(H5Dvlen_reclaim)
 #define H5Dwrite H5_LATE(H5Dwrite)
 #define H5E_BADRANGE_g H5_LATE(H5E_BADRANGE_g)
@@ -70,14 +59,11 @@ uintptr_t h5_late(const char *name);
 #define H5FDregister H5_LATE(H5FDregister)
 #define H5Fclose H5_LATE(H5Fclose)
 #define H5Fcreate H5_LATE(H5Fcreate)
-#define H5Fget_vfd_handle H5_LATE(H5Fget_vfd_handle)
 #define H5Fopen H5_LATE(H5Fopen)
 #define H5Gcreate2 H5_LATE(H5Gcreate2)
 #define H5Gget_info_by_name H5_LATE(H5Gget_info_by_name)
 #define H5Gopen2 H5_LATE(H5Gopen2)
 #define H5Idec_ref H5_LATE(H5Idec_ref)
-#define H5Iget_file_id H5_LATE(H5Iget_file_id)
-#define H5Iget_name H5_LATE(H5Iget_name)
 #define H5Lexists H5_LATE(H5Lexists)
 #define H5Lget_name_by_idx H5_LATE(H5Lget_name_by_idx)
 #define H5Oexists_by_name H5_LATE(H5Oexists_by_name)
@@ -89,11 +75,9 @@ uintptr_t h5_late(const char *name);
 #define H5Pcreate H5_LATE(H5Pcreate)
 #define H5Pfill_value_defined H5_LATE(H5Pfill_value_defined)
 #define H5Pget_chunk H5_LATE(H5Pget_chunk)
-#define H5Pget_chunk_cache H5_LATE(H5Pget_chunk_cache)
 #define H5Pget_driver_info H5_LATE(H5Pget_driver_info)
 #define H5Pget_fill_value H5_LATE(H5Pget_fill_value)
 #define H5Pget_layout H5_LATE(H5Pget_layout)
-#define H5Pget_nfilters H5_LATE(H5Pget_nfilters)
 #define H5Pget_userblock H5_LATE(H5Pget_userblock)
 #define H5Pset_alignment H5_LATE(H5Pset_alignment)
 #define H5Pset_alloc_time H5_LATE(H5Pset_alloc_time)
@@ -105,6 +89,7 @@ uintptr_t h5_late(const char *name);
 #define H5Pset_layout H5_LATE(H5Pset_layout)
 #define H5Pset_libver_bounds H5_LATE(H5Pset_libver_bounds)
 #define H5Pset_obj_track_times H5_LATE(H5Pset_obj_track_times)
+#define H5Pset_sieve_buf_size H5_LATE(H5Pset_sieve_buf_size)
 #define H5Pset_userblock H5_LATE(H5Pset_userblock)
 #define H5Pset_virtual H5_LATE(H5Pset_virtual)
 #define H5Screate H5_LATE(H5Screate)
@@ -121,7 +106,6 @@ uintptr_t h5_late(const char *name);
 #define H5T_NATIVE_INT64_g H5_LATE(H5T_NATIVE_INT64_g)
 #define H5T_NATIVE_UINT64_g H5_LATE(H5T_NATIVE_UINT64_g)
 #define H5T_NATIVE_UINT8_g H5_LATE(H5T_NATIVE_UINT8_g)
-#define H5Tconvert H5_LATE(H5Tconvert)
 #define H5Tcopy H5_LATE(H5Tcopy)
 #define H5Tdetect_class H5_LATE(H5Tdetect_class)
 #define H5Tequal H5_LATE(H5Tequal)

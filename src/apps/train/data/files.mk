@@ -2,11 +2,7 @@
 libimport_la_SOURCES += \
 	src/apps/train/data/reader.c \
 	src/apps/train/data/reader.h \
-	src/apps/train/data/reader_ahead.c \
-	src/apps/train/data/reader_ahead.h \
 	src/apps/train/data/reader_check.c \
-	src/apps/train/data/reader_direct.c \
-	src/apps/train/data/reader_direct.h \
 	src/apps/train/data/reader_internal.h \
 	src/apps/train/data/reader_marks.c \
 	src/apps/train/data/reader_marks.h \

@@ -1,9 +1,8 @@
 /* reader.c - reads rows of a data set; see reader.h.
  *
  * A split that fits the cache is read once. Bytes stay bytes there, and become float32 on request.
- * A larger split is read in runs of consecutive rows, through HDF5 or, after reader_expect,
- * straight from a contiguous file. Labels are checked when the split opens, so a bad one shows
- * before training. */
+ * A larger split is read in runs of consecutive rows. Labels are checked when the split opens, so a
+ * bad one shows before training. */
 #include "apps/train/data/reader_internal.h"
 
 #include <inttypes.h>
@@ -31,41 +30,6 @@ uint64_t reader_row_bytes(const struct reader *reader)
 bool reader_is_cached(const struct reader *reader)
 {
     return reader->x_cache != NULL;
-}
-
-bool reader_reads_ahead(const struct reader *reader)
-{
-    return reader->uncached.x != NULL;
-}
-
-uint64_t reader_chunk_rows(const struct reader *reader)
-{
-    return reader->uncached.x ? direct_rows_read(reader->uncached.x) : 1;
-}
-
-void reader_bypass_cache(struct reader *reader, uint64_t most_rows)
-{
-    if (reader->uncached.x)
-        direct_bypass_cache(reader->uncached.x, most_rows);
-}
-
-/* The classes are small, so they always go through the page cache. */
-void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count,
-                   bool is_in_order)
-{
-    H5_QUIET;
-    struct uncached *uncached = &reader->uncached;
-    size_t queued = 0;
-    if (uncached->x && !uncached->ahead)
-        uncached->ahead = ahead_start();
-    if (!uncached->ahead || count == 0)
-        return;
-    while (is_in_order && queued < count &&
-           direct_queue(uncached->x, runs[queued].first, runs[queued].count))
-        queued++;
-    direct_fetch(uncached->x, runs + queued, count - queued, uncached->ahead);
-    if (uncached->y)
-        direct_fetch(uncached->y, runs, count, uncached->ahead);
 }
 
 uint32_t reader_classes(const struct reader *reader)
@@ -128,6 +92,12 @@ static uint64_t chunk_bytes(hid_t dataset, int ndims, int type)
     return h5_array_bytes(type, ndims, dims, &bytes) ? bytes : 0;
 }
 
+bool reader_is_chunked(const struct reader *reader)
+{
+    H5_QUIET;
+    return chunk_bytes(reader->x, reader->x_ndims, reader->x_type) > reader->row_bytes;
+}
+
 /* One of the two datasets of a split, as it is read. */
 struct dataset_view {
     hid_t dataset;
@@ -135,7 +105,6 @@ struct dataset_view {
     int type, ndims;
     const hsize_t *extents;
     uint64_t row_bytes;
-    const struct direct *direct;
 };
 
 /* Decides whether a failed read means a bad file or a lack of memory. A damaged file may request
@@ -164,9 +133,6 @@ static int fail_rows(const struct reader *reader, const struct dataset_view *vie
 static int read_slab(const struct reader *reader, const struct dataset_view *view, uint64_t first,
                      uint64_t count, void *buffer, struct error *error)
 {
-    if (reader->uncached.ahead && view->direct &&
-        direct_read(view->direct, first, count, view->type, buffer))
-        return ONWARD_OK;
     hsize_t start[READER_MAX_DIMS] = {first}, extents[READER_MAX_DIMS];
     memcpy(extents, view->extents, sizeof extents);
     extents[0] = count;
@@ -197,10 +163,8 @@ static void replace_missing(const struct reader *reader, float *x, uint64_t coun
 int reader_read_x(const struct reader *reader, uint64_t first, uint64_t count, void *buffer,
                   struct error *error)
 {
-    const struct dataset_view view = {reader->x,         "x",
-                                      reader->x_type,    reader->x_ndims,
-                                      reader->x_extents, reader->row_bytes,
-                                      reader->uncached.x};
+    const struct dataset_view view = {
+        reader->x, "x", reader->x_type, reader->x_ndims, reader->x_extents, reader->row_bytes};
     int code = read_slab(reader, &view, first, count, buffer, error);
     if (code == ONWARD_OK && reader->missing.is_replaced && reader->x_type == ONWARD_FLOAT)
         replace_missing(reader, buffer, count * reader->features);
@@ -211,8 +175,7 @@ int reader_read_y(const struct reader *reader, uint64_t first, uint64_t count, i
                   void *buffer, struct error *error)
 {
     const struct dataset_view view = {
-        reader->y,         "y", type, reader->y_ndims, reader->y_extents, h5_type_bytes(type),
-        reader->uncached.y};
+        reader->y, "y", type, reader->y_ndims, reader->y_extents, h5_type_bytes(type)};
     return read_slab(reader, &view, first, count, buffer, error);
 }
 

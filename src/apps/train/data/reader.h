@@ -49,6 +49,8 @@ uint64_t reader_features(const struct reader *reader);
 /* Returns the bytes that a row takes in memory, with its class. */
 uint64_t reader_row_bytes(const struct reader *reader);
 bool reader_is_cached(const struct reader *reader);
+/* Returns whether x is stored in chunks that are larger than a row. */
+bool reader_is_chunked(const struct reader *reader);
 /* Returns 0 if y holds values to predict rather than classes. */
 uint32_t reader_classes(const struct reader *reader);
 /* Returns whether the file states the number of classes. Otherwise it is derived from this
@@ -72,19 +74,6 @@ bool reader_lacks_scale(struct reader *reader);
 /* Makes later reads return (value - offset) / unit. Returns false if there are no offsets and
  * units. */
 bool reader_use_units(struct reader *reader);
-
-/* Announces rows that will be read soon, and returns at once. The disk fetches them meanwhile. From
- * the first call on, the kernel no longer guesses which rows come next. `is_in_order` promises that
- * each run is read whole, after all earlier runs with that promise. */
-void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count,
-                   bool is_in_order);
-/* Lets runs of up to most_rows rows bypass the page cache, if they are announced in order. */
-void reader_bypass_cache(struct reader *reader, uint64_t most_rows);
-/* Returns whether reader_expect has an effect: the split is contiguous or chunked, and it is not
- * cached. */
-bool reader_reads_ahead(const struct reader *reader);
-/* Returns how many rows come from the file when one is read: 1, unless chunks are read whole. */
-uint64_t reader_chunk_rows(const struct reader *reader);
 
 /* Reads rows indices[0..count-1] (any order, repeats allowed) as float32 [count, features] into x,
  * scaled, and their classes into y. */

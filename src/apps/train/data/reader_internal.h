@@ -3,7 +3,6 @@
 #define STORE_READER_INTERNAL_H
 
 #include "apps/train/data/reader.h"
-#include "apps/train/data/reader_direct.h"
 #include "apps/train/data/reader_marks.h"
 #include "store/io/h5.h"
 
@@ -17,8 +16,6 @@ enum { PREFETCH_BYTES = 4096, CACHE_LINE_BYTES = 64 };
 struct uncached {
     void *piece; /* holds piece_rows rows as they are stored */
     uint64_t piece_rows;
-    struct direct *x, *y; /* NULL if only HDF5 can find the rows */
-    struct ahead *ahead;  /* NULL until rows are announced */
 };
 
 /* How missing values are recognized, and what becomes of them. */

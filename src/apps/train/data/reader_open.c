@@ -321,8 +321,6 @@ static int open_uncached(struct reader *reader, struct error *error)
     uncached->piece = malloc(uncached->piece_rows * reader->row_bytes);
     if (!uncached->piece)
         return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to read it", reader->where);
-    uncached->x = direct_open(reader->x, reader->features);
-    uncached->y = uncached->x && reader->y >= 0 ? direct_open(reader->y, 1) : NULL;
     return ONWARD_OK;
 }
 
@@ -383,9 +381,6 @@ void reader_close(struct reader *reader)
     H5_QUIET;
     if (!reader)
         return;
-    ahead_stop(reader->uncached.ahead);
-    direct_close(reader->uncached.x);
-    direct_close(reader->uncached.y);
     h5_close(&reader->x);
     h5_close(&reader->y);
     h5_close(&reader->file);

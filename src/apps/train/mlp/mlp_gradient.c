@@ -139,12 +139,13 @@ static int do_round(struct mlp *mlp, const struct round *round, struct error *er
 
 int mlp_sum_gradient(struct mlp *mlp, const struct onward_role *role, struct error *error)
 {
-    if (role->changed)
+    if (role->changed) {
         start_threads(mlp, role);
+        samples_drop_blocks(mlp->samples);
+    }
     int code = onward_sum_begin(mlp->ow, ONWARD_FLOAT, mlp->shape.parameter_count + 1);
     if (code != ONWARD_OK)
         return step_error(mlp->ow, code, error);
-    samples_read_ahead(mlp->samples, role);
     for (uint32_t next = role->first; next < role->first + role->count;) {
         const struct round round = plan_round(mlp, role, next);
         if ((code = do_round(mlp, &round, error)) != ONWARD_OK)

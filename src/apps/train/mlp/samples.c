@@ -11,9 +11,6 @@
  * change would give a resumed task other samples. */
 enum { WINDOW_BYTES = 128 << 20, LEAST_STREAMS = 1024 };
 
-/* Fetching this many single rows ahead is enough to fill a disk's queue. */
-enum { LEAST_ROWS_AHEAD = 4096 };
-
 /* This pass number selects the held-out rows. No real pass over the data has it. */
 static const uint64_t held_out_pass = UINT64_MAX;
 
@@ -24,10 +21,7 @@ struct samples {
     struct shuffle division;  /* an order of all rows, which is cut into learned and held ones */
     uint64_t first_learned, first_held; /* places in that order */
     struct streams *streams;            /* NULL unless blocks are read from the file */
-    int64_t steps_ahead;                /* 0: nothing is read ahead */
-    int64_t fetched_step;               /* the disk was asked for all steps before this one */
     uint64_t *rows, *numbers;           /* the chosen samples, and the numbers of their streams */
-    struct reader_run *runs;
 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -66,24 +60,6 @@ static void divide(struct samples *samples)
         samples->first_learned = samples->config->held_rows;
 }
 
-/* The disk works one window ahead of the step, and less if each block brings whole chunks along.
- * Returns 0 if rows are not read ahead. That includes chunks so large that the page cache would
- * drop them before their step. */
-static int64_t count_steps_ahead(const struct samples *samples, uint64_t memory_bytes)
-{
-    uint64_t batch = (uint64_t)samples->config->batch, block_rows = samples->plan.block_rows;
-    uint64_t excess = (block_rows + reader_chunk_rows(samples->reader) - 1) / block_rows;
-    uint64_t row_bytes = reader_row_bytes(samples->reader);
-    uint64_t step_rows = smaller(batch * excess, samples->plan.rows);
-    if (!reader_reads_ahead(samples->reader) ||
-        (excess > 1 && step_rows * row_bytes > memory_bytes / 2))
-        return 0;
-    uint64_t window_rows = block_rows * samples->plan.stream_count;
-    uint64_t rows = window_rows > LEAST_ROWS_AHEAD ? window_rows : LEAST_ROWS_AHEAD;
-    rows = smaller(rows, WINDOW_BYTES / row_bytes / excess);
-    return rows > batch ? (int64_t)(rows / batch) : 1;
-}
-
 struct samples *samples_create(const struct config *config, struct reader *reader,
                                uint32_t max_rows)
 {
@@ -95,16 +71,10 @@ struct samples *samples_create(const struct config *config, struct reader *reade
     *samples = (struct samples){.config = config, .reader = reader, .plan = plan};
     samples->rows = calloc(max_rows, sizeof *samples->rows);
     samples->numbers = calloc(max_rows, sizeof *samples->numbers);
-    samples->runs = calloc(max_rows, sizeof *samples->runs);
     if (has_streams)
         samples->streams = streams_create(reader, plan.stream_count, plan.block_rows);
-    uint64_t memory_bytes = memory_available_bytes("");
-    samples->steps_ahead = count_steps_ahead(samples, memory_bytes);
-    /* The page cache would have fewer than a quarter of the rows when they come round again. */
-    if (plan.rows * reader_row_bytes(reader) / 4 > memory_bytes)
-        reader_bypass_cache(reader, plan.block_rows);
     divide(samples);
-    if (samples->rows && samples->numbers && samples->runs && (samples->streams || !has_streams))
+    if (samples->rows && samples->numbers && (samples->streams || !has_streams))
         return samples;
     samples_destroy(samples);
     return NULL;
@@ -117,7 +87,6 @@ void samples_destroy(struct samples *samples)
     streams_destroy(samples->streams);
     free(samples->rows);
     free(samples->numbers);
-    free(samples->runs);
     free(samples);
 }
 
@@ -127,7 +96,7 @@ const char *samples_advice(const struct samples *samples)
     if (reader_is_cached(samples->reader) || samples->config->data.shuffle == SHUFFLE_BLOCKS ||
         fit_block_rows(samples->reader, samples->plan.rows, samples->plan.stream_count) < 2)
         return NULL;
-    if (!reader_reads_ahead(samples->reader) || reader_chunk_rows(samples->reader) > 1)
+    if (reader_is_chunked(samples->reader))
         return "single rows of large chunked data are slow to read: add shuffle: blocks to data "
                "in the config, or use h5repack -l CONTI";
     return bytes <= memory_available_bytes("")
@@ -157,42 +126,10 @@ static uint32_t choose(struct samples *samples, int64_t step, uint32_t subtask)
     return (uint32_t)count;
 }
 
-/* Lists in `runs` each block that begins at one of the chosen rows. With `is_midway` the rest of
- * every chosen row's block is listed, because the worker has not read that stream before. */
-static size_t list_runs(struct samples *samples, uint32_t count, bool is_midway)
+void samples_drop_blocks(struct samples *samples)
 {
-    uint64_t block_rows = samples->plan.block_rows;
-    size_t run_count = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        uint64_t row = samples->rows[i], passed = row % block_rows;
-        if (passed == 0 || is_midway)
-            samples->runs[run_count++] = (struct reader_run){row, block_rows - passed};
-    }
-    return run_count;
-}
-
-/* Returns whether a step takes the first row of some stream in a pass over the data. */
-static bool begins_streams(const struct samples *samples, int64_t step)
-{
-    uint64_t batch = (uint64_t)samples->config->batch, last = ((uint64_t)step + 1) * batch - 1;
-    return last % samples->plan.rows < samples->plan.stream_count + batch - 1;
-}
-
-void samples_read_ahead(struct samples *samples, const struct onward_role *role)
-{
-    if (role->changed && samples->streams)
+    if (samples->streams)
         streams_clear(samples->streams);
-    if (samples->steps_ahead == 0)
-        return;
-    int64_t end = role->step + 1 + samples->steps_ahead;
-    int64_t entered = role->step + (int64_t)samples->plan.stream_count / samples->config->batch;
-    for (int64_t step = role->changed ? role->step : samples->fetched_step; step < end; step++) {
-        bool is_midway = (role->changed && step < entered) || begins_streams(samples, step);
-        for (uint32_t k = role->first; k < role->first + role->count; k++)
-            reader_expect(samples->reader, samples->runs,
-                          list_runs(samples, choose(samples, step, k), is_midway), true);
-    }
-    samples->fetched_step = end;
 }
 
 int samples_read(struct samples *samples, int64_t step, uint32_t subtask, struct network *network,
@@ -211,9 +148,6 @@ int samples_read_held(struct samples *samples, uint64_t first, uint32_t count,
 {
     for (uint32_t i = 0; i < count; i++)
         samples->rows[i] = shuffle_at(&samples->division, samples->first_held + first + i);
-    /* A disk serves many requests at once faster than one after the other. */
-    if (samples->steps_ahead > 0)
-        reader_expect(samples->reader, samples->runs, list_runs(samples, count, false), false);
     return reader_rows_at(samples->reader, samples->rows, count, network_input(network),
                           network_labels(network), error);
 }

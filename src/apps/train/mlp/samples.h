@@ -20,8 +20,8 @@ void samples_destroy(struct samples *samples);
 /* Returns a warning if this data file would be read slowly in this order, else NULL. */
 const char *samples_advice(const struct samples *samples);
 
-/* Has the disk fetch the rows of the worker's coming steps. Call it at the start of each step. */
-void samples_read_ahead(struct samples *samples, const struct onward_role *role);
+/* Frees the blocks that were read. Call it when the worker gets other subtasks. */
+void samples_drop_blocks(struct samples *samples);
 
 /* Puts the *count samples of a subtask into the network's input, from first_row on. */
 int samples_read(struct samples *samples, int64_t step, uint32_t subtask, struct network *network,

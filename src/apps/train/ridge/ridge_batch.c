@@ -92,13 +92,8 @@ static int make_own_rows(struct ridge *ridge, int64_t step, struct error *error)
 
 int ridge_make_batch(struct ridge *ridge, int64_t step, struct error *error)
 {
-    int64_t steps = config_batch_steps(ridge->config);
-    if (step >= steps || step == ridge->made.step)
+    if (step >= config_batch_steps(ridge->config) || step == ridge->made.step)
         return ONWARD_OK;
-    if (step + 1 < steps) {
-        const struct reader_run next = rows_of(ridge, step + 1, ridge->role.rank);
-        reader_expect(ridge->dataset->train, &next, 1, false);
-    }
     bool is_pooled = ridge->grid_rows == 1 && ridge->role.size > 1;
     int code = is_pooled ? make_pooled_rows(ridge, step, error) : make_own_rows(ridge, step, error);
     ridge->made.step = code == ONWARD_OK ? step : -1;

@@ -76,8 +76,6 @@ static int add_subtask(struct ridge *ridge, const struct scoring *scoring, uint3
     dataset_part(scoring->count, (uint32_t)ridge->config->subtasks, subtask, &first, &count);
     for (uint64_t done = 0; done < count; done += RIDGE_CHUNK) {
         uint64_t rows = count - done < RIDGE_CHUNK ? count - done : RIDGE_CHUNK;
-        const struct reader_run next = {scoring->first + first + done + rows, RIDGE_CHUNK};
-        reader_expect(scoring->reader, &next, 1, false);
         int code = ridge_make_rows(ridge, scoring->reader, scoring->first + first + done, rows,
                                    scoring->z, error);
         if (code != ONWARD_OK)

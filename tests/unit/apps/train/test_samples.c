@@ -1,15 +1,12 @@
 /* test_samples.c - the order of the samples, and reading them from a file that is not cached. */
 #include <check.h>
-#include <fcntl.h>
 #include <hdf5.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "apps/train/mlp/samples.h"
 #include "apps/train/mlp/shuffle.h"
-#include "base/clock.h"
 #include "run_suite.h"
 
 enum { ROWS = 20011, HELD = 1511, FEATURES = 3, CLASSES = 7, BATCH = 100, SUBTASKS = 3 };
@@ -19,20 +16,9 @@ enum layout { FLOATS, OTHER_TYPES, COMPRESSED, LAYOUT_COUNT };
 static char path[] = "/tmp/onward-samples-XXXXXX";
 static struct config config;
 static struct network *network;
-static uint64_t x_offset;
-static atomic_uchar times_fetched[FILE_BYTES];
 
-/* Stands in for the C library's function, and notes which bytes the kernel would fetch. */
-int posix_fadvise(int descriptor, off_t offset, off_t length, int advice)
-{
-    (void)descriptor;
-    for (off_t at = offset; advice == POSIX_FADV_WILLNEED && at < offset + length; at++)
-        times_fetched[at]++;
-    return 0;
-}
-
-static uint64_t put(hid_t file, const char *name, hid_t type, hsize_t width, bool is_compressed,
-                    const int *values)
+static void put(hid_t file, const char *name, hid_t type, hsize_t width, bool is_compressed,
+                const int *values)
 {
     hid_t space = H5Screate_simple(2, (hsize_t[]){ROWS, width}, NULL);
     hid_t creation = H5Pcreate(H5P_DATASET_CREATE);
@@ -41,9 +27,7 @@ static uint64_t put(hid_t file, const char *name, hid_t type, hsize_t width, boo
                   H5Pset_deflate(creation, 1) >= 0);
     hid_t dataset = H5Dcreate2(file, name, type, space, H5P_DEFAULT, creation, H5P_DEFAULT);
     ck_assert(H5Dwrite(dataset, H5T_NATIVE_INT, H5S_ALL, H5S_ALL, H5P_DEFAULT, values) >= 0);
-    uint64_t offset = H5Dget_offset(dataset);
     H5Dclose(dataset);
-    return offset;
 }
 
 /* The features count up through the file. MATLAB's files have a user block, as these have. */
@@ -59,8 +43,7 @@ static struct reader *open_data(enum layout layout, size_t cache_bytes)
     H5Pset_userblock(creation, 512);
     hid_t file = H5Fcreate(path, H5F_ACC_TRUNC, creation, H5P_DEFAULT);
     bool is_plain = layout == FLOATS, is_compressed = layout == COMPRESSED;
-    x_offset = put(file, "x_train", is_plain ? H5T_NATIVE_FLOAT : H5T_IEEE_F64BE, FEATURES,
-                   is_compressed, x);
+    put(file, "x_train", is_plain ? H5T_NATIVE_FLOAT : H5T_IEEE_F64BE, FEATURES, is_compressed, x);
     put(file, "y_train", is_plain ? H5T_NATIVE_INT32 : H5T_NATIVE_UINT8, 1, is_compressed, y);
     H5Fclose(file);
     ck_assert_int_eq(reader_open(path, "train", cache_bytes, &reader, NULL), ONWARD_OK);
@@ -98,12 +81,11 @@ static int row_of(uint32_t i)
 static void list_rows(struct reader *reader, int *rows)
 {
     struct samples *samples = samples_create(&config, reader, HELD);
-    struct onward_role role = {.count = SUBTASKS, .changed = true, .step = STEPS_OF_PASS};
-    for (; role.step < 2 * STEPS_OF_PASS; role.step++, role.changed = false) {
-        samples_read_ahead(samples, &role);
+    for (int64_t step = STEPS_OF_PASS; step < 2 * STEPS_OF_PASS; step++) {
+        if (step == STEPS_OF_PASS + 17) /* in the middle of all blocks */
+            samples_drop_blocks(samples);
         for (uint32_t k = 0, count; k < SUBTASKS; k++) {
-            ck_assert_int_eq(samples_read(samples, role.step, k, network, 0, &count, NULL),
-                             ONWARD_OK);
+            ck_assert_int_eq(samples_read(samples, step, k, network, 0, &count, NULL), ONWARD_OK);
             for (uint32_t i = 0; i < count; i++)
                 *rows++ = row_of(i);
         }
@@ -126,67 +108,12 @@ START_TEST(the_file_gives_each_row_once_as_the_cache_does)
     list_rows(open_data(FLOATS, FILE_BYTES), cached);
     list_rows(open_data((enum layout)(_i / 2), 0), read);
     ck_assert_mem_eq(cached, read, sizeof read);
-    struct reader *bypassing = open_data((enum layout)(_i / 2), 0);
-    reader_bypass_cache(bypassing, BATCH);
-    list_rows(bypassing, read);
-    ck_assert_mem_eq(cached, read, sizeof read);
     for (int i = 0; i < ROWS; i++) {
         is_seen[read[i]] = true;
         order = order * 31 + (uint32_t)read[i];
     }
     ck_assert_ptr_null(memchr(is_seen, false, ROWS));
     ck_assert_uint_eq(order, released_orders[config.data.shuffle]);
-}
-END_TEST
-
-static int await_fetch(int row)
-{
-    const atomic_uchar *times = &times_fetched[x_offset + (size_t)row * FEATURES * sizeof(float)];
-    for (int waited_ms = 0; *times == 0 && waited_ms < 20000; waited_ms++)
-        sleep_ns(1000000);
-    return *times;
-}
-
-/* The worker has one subtask, and gets it in the middle of a pass. */
-START_TEST(rows_are_fetched_steps_before_they_are_read)
-{
-    config.data.shuffle = _i;
-    config.held_rows = 0;
-    struct reader *reader = open_data(FLOATS, 0);
-    struct samples *samples = samples_create(&config, reader, HELD);
-    struct onward_role role = {.first = 1, .count = 1, .changed = true, .step = 17};
-    for (uint32_t count; role.step < 300; role.step++, role.changed = false) {
-        samples_read_ahead(samples, &role);
-        ck_assert_int_eq(samples_read(samples, role.step + 20, 1, network, 0, &count, NULL),
-                         ONWARD_OK);
-        for (uint32_t i = 0; i < count; i++)
-            ck_assert_int_ge(await_fetch(row_of(i)), 1);
-    }
-    samples_destroy(samples);
-    reader_close(reader);
-}
-END_TEST
-
-static size_t count_fetched_bytes(void)
-{
-    size_t count = 0;
-    for (size_t at = 0; at < FILE_BYTES; at++)
-        count += times_fetched[at] > 0;
-    return count;
-}
-
-/* test_reader_chunks.c checks which bytes these are. */
-START_TEST(chunks_are_fetched_before_the_first_step)
-{
-    config.data.shuffle = _i;
-    struct reader *reader = open_data(COMPRESSED, 0);
-    struct samples *samples = samples_create(&config, reader, HELD);
-    samples_read_ahead(samples, &(struct onward_role){.count = 1, .changed = true});
-    for (int tries = 0; count_fetched_bytes() == 0 && tries < 1000; tries++)
-        sleep_ns(20000000);
-    ck_assert_uint_gt(count_fetched_bytes(), 0);
-    samples_destroy(samples);
-    reader_close(reader);
 }
 END_TEST
 
@@ -234,8 +161,6 @@ int main(void)
     tcase_set_timeout(cases, 120);
     tcase_add_checked_fixture(cases, set_up, tear_down);
     tcase_add_loop_test(cases, the_file_gives_each_row_once_as_the_cache_does, 0, 2 * LAYOUT_COUNT);
-    tcase_add_loop_test(cases, rows_are_fetched_steps_before_they_are_read, 0, 2);
-    tcase_add_loop_test(cases, chunks_are_fetched_before_the_first_step, 0, 2);
     tcase_add_loop_test(cases, single_rows_of_chunked_data_bring_advice, 0, LAYOUT_COUNT);
     tcase_add_test(cases, blocks_and_streams_of_any_size_give_an_order);
     suite_add_tcase(suite, cases);

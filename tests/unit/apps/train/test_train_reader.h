@@ -29,26 +29,10 @@ bool reader_is_cached(const struct reader *reader)
     return true;
 }
 
-bool reader_reads_ahead(const struct reader *reader)
-{
-    return !reader_is_cached(reader);
-}
-
-uint64_t reader_chunk_rows(const struct reader *reader)
+bool reader_is_chunked(const struct reader *reader)
 {
     (void)reader;
-    return 1;
-}
-
-void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count,
-                   bool is_in_order)
-{
-    (void)reader, (void)runs, (void)count, (void)is_in_order;
-}
-
-void reader_bypass_cache(struct reader *reader, uint64_t most_rows)
-{
-    (void)reader, (void)most_rows;
+    return false;
 }
 
 struct streams *streams_create(struct reader *reader, uint64_t stream_count, uint64_t block_rows)
