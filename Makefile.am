@@ -183,7 +183,7 @@ include packaging/files.mk
 LDADD = libcore.la libbase.la $(CHECK_LIBS)
 unit_cflags = -I$(srcdir)/tests/unit -I$(srcdir)/tests/unit/store -I$(srcdir)/tests/unit/launch $(CHECK_CFLAGS)
 store_test_cppflags = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags) $(unit_cflags)
-store_test_ldadd = libimport.la libfarmfiles.la libstore.la libcore.la libbase.la $(CHECK_LIBS)
+store_test_ldadd = libexport.la libimport.la libfarmfiles.la libstore.la libcore.la libbase.la $(CHECK_LIBS)
 train_test_cppflags = $(libtrain_la_CPPFLAGS) $(unit_cflags)
 train_test_ldadd = libtrain.la libstore.la libcore.la libbase.la $(CHECK_LIBS) -lpthread
 

@@ -1,7 +1,7 @@
 # src/cli: the command onward.
 noinst_LTLIBRARIES += libcli.la
-libcli_la_CPPFLAGS = $(liblaunch_la_CPPFLAGS)
-libcli_la_LIBADD = libimport.la libfarmfiles.la liblaunch.la
+libcli_la_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(NCURSES_CFLAGS)
+libcli_la_LIBADD = libexport.la libimport.la libfarmfiles.la liblaunch.la $(NCURSES_LIBS)
 libcli_la_SOURCES =
 include src/cli/base/files.mk
 include src/cli/view/files.mk

@@ -84,7 +84,7 @@ static void run_verb(struct ask *ask, const char *base)
 static void edit_value(struct ask *ask, int key)
 {
     size_t length = strlen(ask->value);
-    if (key == KEY_ERASE && length > 0)
+    if (key == TERMINAL_ERASE && length > 0)
         ask->value[length - 1] = '\0';
     else if (key > ' ' && key < 127 && length + 1 < sizeof ask->value)
         snprintf(ask->value + length, 2, "%c", key);
@@ -93,13 +93,13 @@ static void edit_value(struct ask *ask, int key)
 
 void ask_key(struct ask *ask, int key, const char *base)
 {
-    bool refuses = key == KEY_ESCAPE || (ask->stage == ASK_SURE && tolower(key) == 'n');
+    bool refuses = key == TERMINAL_ESCAPE || (ask->stage == ASK_SURE && tolower(key) == 'n');
     if (refuses) {
         ask->stage = ASK_NOTHING;
         ask->line[0] = '\0';
     } else if (ask->stage == ASK_SURE && tolower(key) == 'y') {
         run_verb(ask, base);
-    } else if (ask->stage == ASK_VALUE && key == KEY_ENTER && ask->value[0]) {
+    } else if (ask->stage == ASK_VALUE && key == TERMINAL_ENTER && ask->value[0]) {
         ask_sure(ask);
     } else if (ask->stage == ASK_VALUE) {
         edit_value(ask, key);

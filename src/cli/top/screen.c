@@ -11,15 +11,6 @@
 
 enum { TEXT_BYTES = 1024 };
 
-/* The escape sequences (ECMA-48) of each style, with and without colour. */
-static const char *const styles[][2] = {[STYLE_PLAIN] = {"", ""},
-                                        [STYLE_TITLE] = {"\033[7m", "\033[7m"},
-                                        [STYLE_STRONG] = {"\033[1m", "\033[1m"},
-                                        [STYLE_FAINT] = {"\033[2m", ""},
-                                        [STYLE_GOOD] = {"\033[32m", ""},
-                                        [STYLE_BAD] = {"\033[1;31m", "\033[1m"},
-                                        [STYLE_CURVE] = {"\033[36m", ""}};
-
 void screen_start(struct screen *screen, int rows, int columns)
 {
     free(screen->cells);
@@ -97,33 +88,16 @@ static int last_column(const struct screen *screen, int row)
     return last;
 }
 
-static void write_row(const struct screen *screen, int row, bool styled, FILE *out)
+static void write_row(const struct screen *screen, int row, FILE *out)
 {
-    enum screen_style now = STYLE_PLAIN;
     char bytes[MB_LEN_MAX];
     for (int column = 0; column < last_column(screen, row); column++) {
         const struct cell *cell = &screen->cells[row * screen->columns + column];
-        if (styled && cell->style != now)
-            fprintf(out, "\033[m%s", styles[cell->style][!screen->colours]);
-        now = cell->style;
         mbstate_t state = {0};
         size_t size = cell->character ? wcrtomb(bytes, cell->character, &state) : 0;
         if (size <= sizeof bytes)
             fwrite(bytes, 1, size, out);
     }
-    if (styled)
-        fputs("\033[m\033[K", out); /* Erase the rest of the line. */
-}
-
-void screen_draw(const struct screen *screen, FILE *out)
-{
-    fputs("\033[H", out);
-    for (int row = 0; row < screen->rows; row++) {
-        if (row > 0)
-            fputs("\r\n", out);
-        write_row(screen, row, true, out);
-    }
-    fflush(out);
 }
 
 void screen_write(const struct screen *screen, FILE *out)
@@ -132,7 +106,7 @@ void screen_write(const struct screen *screen, FILE *out)
     while (rows > 0 && last_column(screen, rows - 1) == 0)
         rows--;
     for (int row = 0; row < rows; row++) {
-        write_row(screen, row, false, out);
+        write_row(screen, row, out);
         putc('\n', out);
     }
 }

@@ -25,8 +25,7 @@ struct cell {
 
 struct screen {
     int rows, columns;
-    bool blocks;  /* the terminal can show the block characters of Unicode */
-    bool colours; /* the terminal has colours, and the user wants them */
+    bool blocks; /* the terminal can show the block characters of Unicode */
     struct cell *cells;
 };
 
@@ -45,8 +44,6 @@ __attribute__((format(printf, 5, 6))) int screen_print(struct screen *screen, in
 void screen_put(struct screen *screen, int row, int column, enum screen_style style,
                 wchar_t character);
 
-/* Draws the picture on a terminal, over the previous one. */
-void screen_draw(const struct screen *screen, FILE *out);
 /* Writes the picture as plain lines, without empty lines at the end. */
 void screen_write(const struct screen *screen, FILE *out);
 

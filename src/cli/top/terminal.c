@@ -1,155 +1,110 @@
-/* terminal.c - the terminal while a live view has it. Signals are read in order with the keys, so
- * that none can come in the middle of a picture. */
+/* terminal.c - the terminal while a live view has it, by ncurses.
+ *
+ * ncurses handles Ctrl-Z and a new size by itself. For a signal that ends the view it would exit
+ * with status 1, and leave a verb running that a key has started. So those signals are taken here.
+ */
+#define NCURSES_WIDECHAR 1
 #include "cli/top/terminal.h"
 
-#include <poll.h>
+#include <curses.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/ioctl.h>
-#include <sys/signalfd.h>
-#include <termios.h>
 #include <unistd.h>
 
-enum {
-    DEFAULT_ROWS = 24,
-    DEFAULT_COLUMNS = 80,
-    FROM_SIGNAL = 128,
-    SEQUENCE_MS = 50,
-    PICTURE_BYTES = 1 << 16
-};
+enum { FROM_SIGNAL = 128, ESCAPE_DELAY_MS = 50, DEFAULT_COLOUR = -1 };
 
-static struct termios before;
-static int signals = -1, ended_by;
+/* Each style is also the number of its pair of colours. */
+static const struct {
+    attr_t with_colours, without_colours;
+    short colour;
+} styles[] = {[STYLE_PLAIN] = {A_NORMAL, A_NORMAL, DEFAULT_COLOUR},
+              [STYLE_TITLE] = {A_REVERSE, A_REVERSE, DEFAULT_COLOUR},
+              [STYLE_STRONG] = {A_BOLD, A_BOLD, DEFAULT_COLOUR},
+              [STYLE_FAINT] = {A_DIM, A_NORMAL, DEFAULT_COLOUR},
+              [STYLE_GOOD] = {A_NORMAL, A_NORMAL, COLOR_GREEN},
+              [STYLE_BAD] = {A_BOLD, A_BOLD, COLOR_RED},
+              [STYLE_CURVE] = {A_NORMAL, A_NORMAL, COLOR_CYAN}};
 
-/* Switches to single keys and the alternate screen, and hides the cursor. */
-static void take_screen(void)
+static volatile sig_atomic_t ended_by;
+static bool uses_colours;
+
+static void note_end(int number)
 {
-    struct termios single = before;
-    single.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
-    single.c_cc[VMIN] = 1;
-    single.c_cc[VTIME] = 0;
-    tcsetattr(STDIN_FILENO, TCSADRAIN, &single);
-    fputs("\033[?1049h\033[?25l", stdout);
-    fflush(stdout);
-}
-
-static void give_screen_back(void)
-{
-    fputs("\033[m\033[?25h\033[?1049l", stdout);
-    fflush(stdout);
-    tcsetattr(STDIN_FILENO, TCSADRAIN, &before);
+    ended_by = number;
 }
 
 bool terminal_enter(void)
 {
-    static const int taken[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP, SIGWINCH};
-    const char *kind = getenv("TERM");
-    sigset_t set;
-    if (!isatty(STDOUT_FILENO) || !kind || !strcmp(kind, "dumb") ||
-        tcgetattr(STDIN_FILENO, &before) != 0)
+    static const int ending[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
+    const char *no_colour = getenv("NO_COLOR");
+    if (!isatty(STDOUT_FILENO) || !isatty(STDIN_FILENO) || !newterm(NULL, stdout, stdin))
         return false;
-    sigemptyset(&set);
-    for (size_t i = 0; i < sizeof taken / sizeof *taken; i++)
-        sigaddset(&set, taken[i]);
-    signals = signalfd(-1, &set, SFD_CLOEXEC);
-    if (signals < 0 || sigprocmask(SIG_BLOCK, &set, NULL) != 0)
+    if (!tigetstr("cup")) { /* The terminal cannot move its cursor. */
+        endwin();
         return false;
-    setvbuf(stdout, NULL, _IOFBF, PICTURE_BYTES); /* Each picture goes out in one write. */
-    take_screen();
+    }
+    for (size_t i = 0; i < sizeof ending / sizeof *ending; i++)
+        sigaction(ending[i], &(struct sigaction){.sa_handler = note_end}, NULL);
+    uses_colours = (!no_colour || !*no_colour) && start_color() == OK && use_default_colors() == OK;
+    for (short style = 1; uses_colours && style < (short)(sizeof styles / sizeof *styles); style++)
+        init_pair(style, styles[style].colour, DEFAULT_COLOUR);
+    cbreak();
+    noecho();
+    keypad(stdscr, true);
+    set_escdelay(ESCAPE_DELAY_MS);
+    curs_set(0);
     return true;
 }
 
 void terminal_leave(void)
 {
-    give_screen_back();
-    close(signals);
+    endwin();
 }
 
 void terminal_size(int *rows, int *columns)
 {
-    struct winsize size = {0};
-    bool known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0;
-    *rows = known && size.ws_row > 0 ? size.ws_row : DEFAULT_ROWS;
-    *columns = known && size.ws_col > 0 ? size.ws_col : DEFAULT_COLUMNS;
+    getmaxyx(stdscr, *rows, *columns);
 }
 
-/* Suspends the process until the shell continues it. Without a shell, as under `ssh -t', the
- * process does not stop. */
-static void stop_here(void)
+void terminal_draw(const struct screen *screen)
 {
-    sigset_t set;
-    sigemptyset(&set);
-    sigaddset(&set, SIGTSTP);
-    raise(SIGTSTP);
-    sigprocmask(SIG_UNBLOCK, &set, NULL);
-    sigprocmask(SIG_BLOCK, &set, NULL);
-}
-
-static int take_signal(void)
-{
-    struct signalfd_siginfo signal;
-    if (read(signals, &signal, sizeof signal) != sizeof signal)
-        return KEY_NONE;
-    if (signal.ssi_signo == SIGTSTP) {
-        give_screen_back();
-        stop_here();
-        take_screen();
-        return KEY_RESIZED;
+    for (int i = 0; i < screen->rows * screen->columns; i++) {
+        const struct cell *cell = &screen->cells[i];
+        attr_set(uses_colours ? styles[cell->style].with_colours
+                              : styles[cell->style].without_colours,
+                 uses_colours ? (short)cell->style : 0, NULL);
+        if (cell->character)
+            mvaddnwstr(i / screen->columns, i % screen->columns, &cell->character, 1);
     }
-    if (signal.ssi_signo == SIGWINCH)
-        return KEY_RESIZED;
-    ended_by = (int)signal.ssi_signo;
-    return KEY_ENDED;
-}
-
-/* Returns the next byte of a key's escape sequence, or 0 if none follows. */
-static char next_byte(void)
-{
-    char byte = 0;
-    struct pollfd source = {STDIN_FILENO, POLLIN, 0};
-    return poll(&source, 1, SEQUENCE_MS) == 1 && read(STDIN_FILENO, &byte, 1) == 1 ? byte : 0;
-}
-
-static int take_sequence(void)
-{
-    char byte = next_byte();
-    if (byte != '[' && byte != 'O')
-        return KEY_ESCAPE;
-    do
-        byte = next_byte();
-    while (byte && (byte < '@' || byte > '~')); /* Skip the sequence's parameters. */
-    return byte == 'A' ? KEY_UP : byte == 'B' ? KEY_DOWN : KEY_NONE;
-}
-
-static int take_key(void)
-{
-    char byte;
-    if (read(STDIN_FILENO, &byte, 1) != 1) {
-        ended_by = SIGHUP;
-        return KEY_ENDED;
-    }
-    switch (byte) {
-    case '\033':
-        return take_sequence();
-    case '\r':
-    case '\n':
-        return KEY_ENTER;
-    case '\b':
-    case '\177':
-        return KEY_ERASE;
-    default:
-        return byte > 0 ? byte : KEY_NONE;
-    }
+    refresh();
 }
 
 int terminal_key(double wait_s)
 {
-    struct pollfd sources[] = {{signals, POLLIN, 0}, {STDIN_FILENO, POLLIN, 0}};
-    if (poll(sources, 2, (int)(wait_s * 1000)) <= 0)
-        return KEY_NONE;
-    return sources[0].revents ? take_signal() : take_key();
+    timeout((int)(wait_s * 1000));
+    int key = ended_by ? ERR : getch();
+    if (key == ERR && !isatty(STDIN_FILENO))
+        ended_by = SIGHUP;
+    switch (key) {
+    case ERR:
+        return ended_by ? TERMINAL_ENDED : TERMINAL_NO_KEY;
+    case KEY_RESIZE:
+        return TERMINAL_RESIZED;
+    case KEY_UP:
+        return TERMINAL_UP;
+    case KEY_DOWN:
+        return TERMINAL_DOWN;
+    case '\033':
+        return TERMINAL_ESCAPE;
+    case '\n':
+        return TERMINAL_ENTER;
+    case KEY_BACKSPACE:
+    case '\b':
+    case '\177':
+        return TERMINAL_ERASE;
+    default:
+        return key < '\177' ? key : TERMINAL_NO_KEY;
+    }
 }
 
 int terminal_exit_code(void)

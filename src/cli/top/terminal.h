@@ -5,16 +5,18 @@
 
 #include <stdbool.h>
 
+#include "cli/top/screen.h"
+
 enum terminal_key { /* An ordinary key is its character code. */
-                    KEY_NONE = 0,
-                    KEY_ESCAPE = 256,
-                    KEY_UP,
-                    KEY_DOWN,
-                    KEY_ENTER,
-                    KEY_ERASE,
-                    KEY_RESIZED,
+                    TERMINAL_NO_KEY = 0,
+                    TERMINAL_ESCAPE = 256,
+                    TERMINAL_UP,
+                    TERMINAL_DOWN,
+                    TERMINAL_ENTER,
+                    TERMINAL_ERASE,
+                    TERMINAL_RESIZED,
                     /* A signal came or the terminal is gone. Call terminal_leave and exit. */
-                    KEY_ENDED
+                    TERMINAL_ENDED
 };
 
 /* Returns false unless standard input and output are both a terminal that can show the view. */
@@ -22,10 +24,12 @@ bool terminal_enter(void);
 void terminal_leave(void);
 
 void terminal_size(int *rows, int *columns);
+/* Draws a picture of that size over the previous one. */
+void terminal_draw(const struct screen *screen);
 
 /* Waits for a key, at most wait_s. */
 int terminal_key(double wait_s);
-/* The exit status after KEY_ENDED. */
+/* The exit status after TERMINAL_ENDED. */
 int terminal_exit_code(void);
 
 #endif

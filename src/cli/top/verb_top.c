@@ -273,14 +273,14 @@ static bool take_key(struct top *top, int key)
     }
     if (key == 'q')
         return false;
-    if (key == KEY_ESCAPE && top->view.rundir) {
+    if (key == TERMINAL_ESCAPE && top->view.rundir) {
         task_view_close(&top->view);
         top->due_s = 0;
-    } else if (key == KEY_ENTER && !top->view.rundir) {
+    } else if (key == TERMINAL_ENTER && !top->view.rundir) {
         show_selected(top);
-    } else if (key == KEY_UP && top->list.selected > 0) {
+    } else if (key == TERMINAL_UP && top->list.selected > 0) {
         top->list.selected--;
-    } else if (key == KEY_DOWN && top->list.selected + 1 < top->list.count) {
+    } else if (key == TERMINAL_DOWN && top->list.selected + 1 < top->list.count) {
         top->list.selected++;
     } else if (task) {
         ask_begin(&top->ask, key, task);
@@ -290,9 +290,9 @@ static bool take_key(struct top *top, int key)
 
 static int watch_live(struct top *top, struct error *error)
 {
-    int rows, columns, key = KEY_RESIZED, code = ONWARD_OK;
+    int rows, columns, key = TERMINAL_RESIZED, code = ONWARD_OK;
     do {
-        if (key == KEY_RESIZED) {
+        if (key == TERMINAL_RESIZED) {
             terminal_size(&rows, &columns);
             screen_start(&top->screen, rows, columns);
         }
@@ -300,17 +300,17 @@ static int watch_live(struct top *top, struct error *error)
             code = look(top, error);
         ask_look(&top->ask);
         draw(top, true);
-        screen_draw(&top->screen, stdout);
+        terminal_draw(&top->screen);
         double wait_s = top->due_s - clock_now_s();
         if (top->ask.child.pid && wait_s > answer_s)
             wait_s = answer_s;
         key = terminal_key(wait_s > 0 ? wait_s : 0);
-    } while (code == ONWARD_OK && key != KEY_ENDED && take_key(top, key));
+    } while (code == ONWARD_OK && key != TERMINAL_ENDED && take_key(top, key));
     terminal_leave();
     ask_end(&top->ask);
     if (code != ONWARD_OK)
         return say_error(error);
-    return key == KEY_ENDED ? terminal_exit_code() : 0;
+    return key == TERMINAL_ENDED ? terminal_exit_code() : 0;
 }
 
 static int print_once(struct top *top)
@@ -330,9 +330,7 @@ static int top_main(int argc, char **argv)
     struct error error;
     options_parse(&top_argp, "onward top", argc, argv, &top);
     setlocale(LC_CTYPE, "");
-    const char *no_colour = getenv("NO_COLOR");
     top.screen.blocks = !strcmp(nl_langinfo(CODESET), "UTF-8");
-    top.screen.colours = !no_colour || !*no_colour;
     int code = rundir_base(top.options.directory, top.base, sizeof top.base, &error);
     if (code == ONWARD_OK && top.options.task)
         code = task_view_open(&top.view, &top.options, &error);

@@ -239,7 +239,7 @@ int checkpoint_export_place(char *place, const char *path, bool replace, struct 
 
 /* Atomically writes a whole checkpoint to one file, if checkpoint_export_place allows it. The file
  * is plain HDF5, or an archive for numpy.load if `path` ends in .npz. The arrays need no extra
- * memory. */
+ * memory, but an .npz file takes twice its size on the disk while it is written. */
 int checkpoint_export(const char *run, int64_t step, const char *path, bool replace,
                       struct error *error);
 

@@ -160,9 +160,10 @@ static int export_arrays(const char *run, int64_t step, struct checkpoint_array 
         return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to write it", path);
     int code = file_temporary(path, temporary, sizeof temporary, &fd, error);
     if (code == ONWARD_OK) {
-        code = is_npz(path)
-                   ? checkpoint_write_npz(run, step, arrays, array_count, fd, path, error)
-                   : write_export(run, step, arrays, array_count, offsets, fd, path, error);
+        code =
+            is_npz(path)
+                ? checkpoint_write_npz(run, step, arrays, array_count, &fd, temporary, path, error)
+                : write_export(run, step, arrays, array_count, offsets, fd, path, error);
         code = file_finish(code, fd, temporary, path, NULL, error);
     }
     free(offsets);

@@ -60,8 +60,10 @@ void checkpoint_slab_lists(const struct onward_slab *slab,
 /* Returns the size of one row of dimension 0, or 0 for an empty array. */
 uint64_t checkpoint_row_bytes(const struct checkpoint_array *array);
 
-/* Writes the arrays as an .npz file. Overwrites the `data` and `sharded` fields of each array. */
+/* Writes the arrays as an .npz file in place of `temporary`, which is from file_temporary. *fd then
+ * belongs to the new file. Overwrites the `data` and `sharded` fields of each array. */
 int checkpoint_write_npz(const char *run, int64_t step, struct checkpoint_array *arrays,
-                         uint32_t array_count, int fd, const char *path, struct error *error);
+                         uint32_t array_count, int *fd, const char *temporary, const char *path,
+                         struct error *error);
 
 #endif

@@ -1,46 +1,25 @@
 /* checkpoint_npz.c - writes a checkpoint as an .npz file, which numpy.load reads.
  *
- * An .npz file is a ZIP archive of .npy files. They are uncompressed, so each array is read from
- * the shards straight into a mapping of the file. All sizes and offsets are in ZIP64's fields, as
- * numpy writes them; a field of padding brings each array to a multiple of 64 bytes. */
+ * An .npz file is a ZIP archive of uncompressed .npy files. An array may be larger than memory, so
+ * all .npy files are first put together in a mapping of the temporary file. libzip then replaces
+ * that file with the archive. */
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <time.h>
 #include <unistd.h>
-#include <zlib.h>
+#include <zip.h>
 
 #include "store/checkpoint/checkpoint_frozen.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/io/file.h"
 #include "store/io/h5.h"
 
-enum {
-    ALIGNMENT = 64,
-    NPY_BYTES = 256, /* the .npy header, with room for 8 extents */
-    LOCAL_BYTES = 30,
-    CENTRAL_BYTES = 46,
-    SIZES_BYTES = 20, /* the ZIP64 extra field with both sizes */
-    PLACE_BYTES = 28, /* the ZIP64 extra field with both sizes and the entry's offset */
-    PADDING_BYTES = 4,
-    END_BYTES = 56 + 20 + 22, /* the ZIP64 end record, its locator, and the classic end record */
-    VERSION_ZIP64 = 45,
-    ENTRY_NAME_BYTES = CHECKPOINT_NAME_BYTES + 4
-};
-
-struct entry {
-    char name[ENTRY_NAME_BYTES];
-    uint64_t offset, content, size; /* the entry's offset, then its .npy file's offset and size */
-    uint64_t padding;
-    uint32_t crc;
-};
-
-static void put(unsigned char **at, uint64_t value, int bytes)
-{
-    for (int i = 0; i < bytes; i++)
-        *(*at)++ = (unsigned char)(value >> (8 * i));
-}
+/* The .npy header has room for 8 extents. */
+enum { NPY_BYTES = 256, ALIGNMENT_BYTES = 64 };
 
 /* The header reads {'descr': '<f4', 'fortran_order': False, 'shape': (3, 4), }, padded with blanks
  * and ended by a newline. */
@@ -65,135 +44,91 @@ static void write_npy_head(const struct checkpoint_array *array, char *head)
     head[NPY_BYTES - 1] = '\n';
 }
 
-/* Assigns the offsets of all entries, and returns the offset of the central directory. */
-static uint64_t lay_out(const struct checkpoint_array *arrays, uint32_t count,
-                        struct entry *entries)
+static uint64_t npy_bytes(const struct checkpoint_array *array)
 {
-    uint64_t at = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        struct entry *entry = &entries[i];
-        uint64_t bytes = 0;
-        snprintf(entry->name, sizeof entry->name, "%s.npy", arrays[i].name);
-        h5_array_bytes(arrays[i].type, arrays[i].ndims, arrays[i].dims, &bytes);
-        uint64_t head = LOCAL_BYTES + strlen(entry->name) + SIZES_BYTES + PADDING_BYTES;
-        entry->offset = at;
-        entry->padding = (ALIGNMENT - (at + head) % ALIGNMENT) % ALIGNMENT;
-        entry->content = at + head + entry->padding;
-        entry->size = NPY_BYTES + bytes;
-        at = entry->content + entry->size;
-    }
-    return at;
+    uint64_t bytes = 0;
+    h5_array_bytes(array->type, array->ndims, array->dims, &bytes);
+    return NPY_BYTES + bytes;
 }
 
-/* Writes the fields that a ZIP entry's local header and its directory record share. */
-static void put_entry(unsigned char **at, const struct entry *entry)
+static uint64_t aligned_npy_bytes(const struct checkpoint_array *array)
 {
-    put(at, VERSION_ZIP64, 2);
-    put(at, 0, 4);          /* no flags, no compression */
-    put(at, 0x00210000, 4); /* 1980-01-01, so that the bytes depend on the arrays alone */
-    put(at, entry->crc, 4);
-    put(at, 0xffffffffffffffff, 8); /* both sizes are in the field of ZIP64 */
-    put(at, strlen(entry->name), 2);
+    return (npy_bytes(array) + ALIGNMENT_BYTES - 1) / ALIGNMENT_BYTES * ALIGNMENT_BYTES;
 }
 
-static void put_name(unsigned char **at, const struct entry *entry)
+/* Every entry is of 1980-01-01, so that the archive's bytes depend on the arrays alone. */
+static bool add_entry(zip_t *archive, const struct checkpoint_array *array)
 {
-    memcpy(*at, entry->name, strlen(entry->name));
-    *at += strlen(entry->name);
+    char name[CHECKPOINT_NAME_BYTES + sizeof ".npy"];
+    time_t date = mktime(&(struct tm){.tm_year = 80, .tm_mday = 1, .tm_isdst = -1});
+    snprintf(name, sizeof name, "%s.npy", array->name);
+    zip_source_t *source =
+        zip_source_buffer(archive, (char *)array->data - NPY_BYTES, npy_bytes(array), 0);
+    zip_int64_t index = source ? zip_file_add(archive, name, source, 0) : -1;
+    if (index < 0)
+        zip_source_free(source);
+    return index >= 0 && zip_file_set_mtime(archive, (zip_uint64_t)index, date, 0) == 0 &&
+           zip_set_file_compression(archive, (zip_uint64_t)index, ZIP_CM_STORE, 0) == 0;
 }
 
-static void put_local(unsigned char *at, const struct entry *entry)
+static int fail_archive(zip_error_t *reason, const char *path, struct error *error)
 {
-    put(&at, 0x04034b50, 4);
-    put_entry(&at, entry);
-    put(&at, SIZES_BYTES + PADDING_BYTES + entry->padding, 2);
-    put_name(&at, entry);
-    put(&at, 1, 2);
-    put(&at, SIZES_BYTES - 4, 2);
-    put(&at, entry->size, 8);
-    put(&at, entry->size, 8);
-    put(&at, 0xd935, 2); /* the ID of a padding field, which readers skip */
-    put(&at, entry->padding, 2);
+    if (zip_error_system_type(reason) == ZIP_ET_SYS)
+        return error_set_errno(error, ONWARD_ERR_IO, zip_error_code_system(reason),
+                               "%s: cannot write", path);
+    return error_set(error, ONWARD_ERR_IO, "%s: cannot write: %s", path,
+                     zip_error_strerror(reason));
 }
 
-static void put_central(unsigned char **at, const struct entry *entry)
+static int write_archive(const struct checkpoint_array *arrays, uint32_t count,
+                         const char *temporary, const char *path, struct error *error)
 {
-    put(at, 0x02014b50, 4);
-    put(at, VERSION_ZIP64, 2);
-    put_entry(at, entry);
-    put(at, PLACE_BYTES, 2);
-    put(at, 0, 2 + 2 + 2);
-    put(at, 0, 4);
-    put(at, 0xffffffff, 4);
-    put_name(at, entry);
-    put(at, 1, 2);
-    put(at, PLACE_BYTES - 4, 2);
-    put(at, entry->size, 8);
-    put(at, entry->size, 8);
-    put(at, entry->offset, 8);
-}
-
-static void put_end(unsigned char *at, uint64_t begin, uint64_t end, uint32_t count)
-{
-    put(&at, 0x06064b50, 4);
-    put(&at, 56 - 12, 8);
-    put(&at, VERSION_ZIP64, 2);
-    put(&at, VERSION_ZIP64, 2);
-    put(&at, 0, 8);
-    put(&at, count, 8);
-    put(&at, count, 8);
-    put(&at, end - begin, 8);
-    put(&at, begin, 8);
-    put(&at, 0x07064b50, 4);
-    put(&at, 0, 4);
-    put(&at, end, 8);
-    put(&at, 1, 4);
-    put(&at, 0x06054b50, 4);
-    put(&at, 0, 4);
-    put(&at, 0xffffffffffffffff, 8); /* the real counts and sizes are in the ZIP64 end record */
-    put(&at, 0xffffffff, 4);
-    put(&at, 0, 2);
-}
-
-static int fill(const char *run, int64_t step, struct checkpoint_array *arrays, uint32_t count,
-                struct entry *entries, unsigned char *bytes, struct error *error)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        arrays[i].data = bytes + entries[i].content + NPY_BYTES;
-        arrays[i].sharded = false; /* read the whole array */
-    }
-    int code = frozen_read_all(run, step, arrays, count, error);
-    for (uint32_t i = 0; i < count && code == ONWARD_OK; i++) {
-        struct entry *entry = &entries[i];
-        write_npy_head(&arrays[i], (char *)bytes + entry->content);
-        entry->crc = (uint32_t)crc32_z(0, bytes + entry->content, entry->size);
-        put_local(bytes + entry->offset, entry);
-    }
+    int number = 0;
+    zip_t *archive = zip_open(temporary, ZIP_TRUNCATE, &number);
+    if (!archive)
+        return error_set(error, ONWARD_ERR_IO, "%s: cannot begin the archive: error %d of libzip",
+                         path, number);
+    uint32_t added = 0;
+    while (added < count && add_entry(archive, &arrays[added]))
+        added++;
+    if (added == count && zip_close(archive) == 0)
+        return ONWARD_OK;
+    int code = fail_archive(zip_get_error(archive), path, error);
+    zip_discard(archive);
     return code;
 }
 
 int checkpoint_write_npz(const char *run, int64_t step, struct checkpoint_array *arrays,
-                         uint32_t array_count, int fd, const char *path, struct error *error)
+                         uint32_t array_count, int *fd, const char *temporary, const char *path,
+                         struct error *error)
 {
-    struct entry *entries = calloc((size_t)array_count + 1, sizeof *entries);
     char *bytes = NULL;
     size_t size = 0;
-    if (!entries)
-        return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to write it", path);
-    uint64_t begin = lay_out(arrays, array_count, entries), end = begin;
+    if (array_count == 0) /* libzip writes no empty archive. */
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "%s: step %" PRId64 " has no arrays, expected at least one", path, step);
     for (uint32_t i = 0; i < array_count; i++)
-        end += CENTRAL_BYTES + strlen(entries[i].name) + PLACE_BYTES;
-    int code = ftruncate(fd, (off_t)(end + END_BYTES)) == 0
-                   ? file_map_reserved(fd, path, &bytes, &size, error)
-                   : error_set(error, ONWARD_ERR_IO, "%s: cannot write: %m", path);
-    if (code == ONWARD_OK) {
-        code = fill(run, step, arrays, array_count, entries, (unsigned char *)bytes, error);
-        unsigned char *at = (unsigned char *)bytes + begin;
-        for (uint32_t i = 0; i < array_count && code == ONWARD_OK; i++)
-            put_central(&at, &entries[i]);
-        put_end((unsigned char *)bytes + end, begin, end, array_count);
-        munmap(bytes, size);
+        size += aligned_npy_bytes(&arrays[i]);
+    int code = ftruncate(*fd, (off_t)size) == 0
+                   ? file_map_reserved(*fd, path, &bytes, &size, error)
+                   : error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
+    if (code != ONWARD_OK)
+        return code;
+    for (size_t i = 0, at = 0; i < array_count; at += aligned_npy_bytes(&arrays[i++])) {
+        write_npy_head(&arrays[i], bytes + at);
+        arrays[i].data = bytes + at + NPY_BYTES;
+        arrays[i].sharded = false; /* read the whole array */
     }
-    free(entries);
-    return code;
+    code = frozen_read_all(run, step, arrays, array_count, error);
+    if (code == ONWARD_OK)
+        code = write_archive(arrays, array_count, temporary, path, error);
+    munmap(bytes, size);
+    if (code != ONWARD_OK)
+        return code;
+    int archive = open(temporary, O_WRONLY | O_CLOEXEC);
+    if (archive < 0)
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
+    close(*fd);
+    *fd = archive;
+    return ONWARD_OK;
 }

@@ -11,14 +11,22 @@ import re
 import select
 import signal
 import struct
+import subprocess
 import sys
 import termios
 import time
 import tty
 
 LIMIT_S = 60
+# A kind of terminal with few commands, so that `picture' can follow them.
+TERMINFO = r"""
+plain|a test's terminal,
+    colors#8, pairs#64, clear=\E[H, cup=\E[%p1%d;%p2%dH, el=\E[K, smcup=\E[?1049h, rmcup=\E[?1049l,
+    civis=\E[?25l, cnorm=\E[?25h, bold=\E[1m, dim=\E[2m, rev=\E[7m, sgr0=\E[m,
+    setaf=\E[3%p1%dm, setab=\E[4%p1%dm, op=\E[39;49m, kcuu1=\E[A, kcud1=\E[B,
+"""
 # What a picture may consist of; anything else that begins with ESC came out of a text.
-SEQUENCE = re.compile(r"\x1b(\[H|\[K|\[[0-9;]*m|\[\?25[lh]|\[\?1049[lh])")
+SEQUENCE = re.compile(r"\x1b(\[H|\[\d+;\d+H|\[K|\[[0-9;]*m|\[\?25[lh]|\[\?1049[lh])")
 
 
 class Terminal:
@@ -43,6 +51,7 @@ class Terminal:
             os.execvp("bash", ["bash", "--norc", "-c", "set -m; " + script])
 
     def resize(self, rows: int, columns: int) -> None:
+        self.rows, self.columns = rows, columns
         fcntl.ioctl(self.master, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
 
     def read(self) -> None:
@@ -50,12 +59,22 @@ class Terminal:
             self.text += self.decoder.decode(os.read(self.master, 1 << 16))
 
     def picture(self) -> list[str]:
-        """The rows of the last whole picture."""
-        frames = self.text.split("\x1b[H")
-        if len(frames) < 3:
+        """The rows that the terminal shows, since it was last cleared."""
+        _, cleared, text = re.sub(r"\x1b(\[[0-9;?]*)?$", "", self.text).rpartition("\x1b[H")
+        if not cleared or "\x1b[?1049l" in text:
             return []
-        assert "\x1b" not in SEQUENCE.sub("", frames[-2]), f"an escape sequence: {frames[-2]!r}"
-        return SEQUENCE.sub("", frames[-2]).replace("\r", "").split("\n")
+        assert "\x1b" not in SEQUENCE.sub("", text), f"an escape sequence: {text!r}"
+        cells, row, column = [[" "] * self.columns for _ in range(self.rows)], 0, 0
+        for token in re.finditer(f"(?s){SEQUENCE.pattern}|.", text):
+            if token[0].endswith("H") and token[1]:
+                row, column = map(int, token[1][1:-1].split(";"))
+            elif token[1] == "[K":
+                cells[row][column:] = " " * (self.columns - column)
+            elif not token[1]:
+                assert token[0] >= " " and row < self.rows and column < self.columns, f"outside of the picture: {text!r}"
+                cells[row][column] = token[0]
+                column += 1
+        return ["".join(line).rstrip() for line in cells]
 
     def wait(self, pattern: str) -> str:
         """Until the picture has the pattern."""
@@ -96,12 +115,15 @@ class Terminal:
 
 def main() -> None:
     onward, directory, task = sys.argv[1:]
-    os.environ.update(TERM="xterm", LC_ALL="C.UTF-8", ONWARD_DIR=directory)
+    kinds = os.path.join(directory, ".terminfo")
+    subprocess.run(["tic", "-o", kinds, "-"], input=TERMINFO, text=True, check=True)
+    os.environ.update(TERM="plain", TERMINFO=kinds, LC_ALL="C.UTF-8", ONWARD_DIR=directory)
     requests = os.path.join(directory, task, "events.jsonl")
 
     terminal = Terminal(24, 80, f"{onward} top; echo status $?.")
-    shown = terminal.wait(f">{task} +running")
-    assert shown.count("\n") == 23, f"expected 24 rows:\n{shown}"
+    terminal.wait(f">{task} +running")
+    terminal.wait(r"^(.*\n){23}Enter show")
+    assert re.search(r"\x1b\[32m", terminal.text), "no colours"
     terminal.type("\r")
     terminal.wait("worker ranks 0 1 2")
     terminal.type("c")
@@ -119,11 +141,11 @@ def main() -> None:
     terminal.ends(128 + signal.SIGINT)
 
     terminal = Terminal(10, 40, f"{onward} top {task}; echo status $?.; fg; echo status $?.")
-    shown = terminal.wait("(?s)step .*2 workers.*loss.*worker ranks 0 1")
-    assert shown.count("\n") == 9 and max(map(len, shown.split("\n"))) <= 40, f"expected 40x10:\n{shown}"
+    terminal.wait("(?s)step .*2 workers.*loss.*worker ranks 0 1")
+    terminal.wait(r"^(.*\n){9}s=stop")
     terminal.type("\x1a")
     terminal.wait_text(f"status {128 + signal.SIGTSTP}.")
-    terminal.text = ""
+    terminal.text = terminal.text.partition(f"status {128 + signal.SIGTSTP}.")[2]
     terminal.wait(f"task {task}")
     terminal.resize(30, 100)
     terminal.wait(r"(.*\n){29}s stop  c checkpoint")
@@ -134,7 +156,7 @@ def main() -> None:
 
     terminal = Terminal(24, 80, f"NO_COLOR=1 exec {onward} top")
     terminal.wait("stopped")
-    assert not re.search(r"\x1b\[[0-9;]*3[0-9]", terminal.text), "colours in spite of NO_COLOR"
+    assert not re.search(r"\x1b\[[0-9;]*3[0-9]m", terminal.text), "colours in spite of NO_COLOR"
     os.kill(terminal.pid, signal.SIGTERM)
     terminal.wait_text("\x1b[?1049l")
     terminal.is_whole(128 + signal.SIGTERM)
