@@ -1,5 +1,6 @@
 /* pmix_calls.c - see pmix_calls.h. Many installations of Open MPI lack the headers of PMIx, so this
  * file declares the little that it needs. The PMIx Standard fixes these types and numbers. */
+#define _GNU_SOURCE 1 /* RTLD_DEFAULT and RTLD_NEXT, before glibc 2.36 */
 #include "mpi/pmix_calls.h"
 
 #include <dlfcn.h>
