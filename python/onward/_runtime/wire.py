@@ -16,6 +16,7 @@ VERSION = 2
 READY, NEEDS_MPI, RELAY, REFUSED = range(1, 5)
 SUM_BEGIN, SUM_ADD, BUSY, GIVE_UP, SAVED, WARN, OFFERED, WRITTEN = range(32, 40)
 NEXT, SUM_BUFFER, SUM_END = range(48, 51)
+# 51 was a message that has been removed. The gap keeps the other numbers, and so WIRE_VERSION of wire.h.
 OK, POLL, WAITING, DISCARD, KEEP, TOTAL, ONCE, GO_BACK = range(52, 60)
 END, SAVE, OFFER, WRITE = range(64, 68)
 HEAD = struct.Struct("=iiqqq")

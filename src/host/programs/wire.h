@@ -57,6 +57,8 @@ enum wire_kind {
     WIRE_NEXT = 48,  /* metrics, each a double and a name with its NUL; see struct wire_role */
     WIRE_SUM_BUFFER, /* answer: the buffer's file, and its place there as `a` */
     WIRE_SUM_END,    /* b: place of the total in the exchange */
+    /* 51 was a message that has been removed. The gap keeps the other numbers, and so WIRE_VERSION.
+     */
     WIRE_OK = 52,
     WIRE_POLL,
     WIRE_WAITING,
