@@ -91,18 +91,6 @@ void watch_look(struct watch *watch, void (*event)(void *context, const json_t *
     json_decref(logged);
 }
 
-static void append(void *events, const json_t *event)
-{
-    json_array_append(events, (json_t *)event);
-}
-
-void watch_leave_log(struct watch *watch)
-{
-    json_t *unread = json_array();
-    look_at_events(watch, append, unread);
-    rundir_remember_events(watch->rundir, unread);
-}
-
 void watch_end(struct watch *watch)
 {
     if (watch->events_fd >= 0)

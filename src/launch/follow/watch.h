@@ -21,12 +21,10 @@ struct watch {
 /* Starts at the end of the event log, so earlier events are skipped. */
 void watch_start(struct watch *watch, struct rundir *rundir, int64_t incarnation);
 
-/* Reads the files again, and calls `event` for each new event. */
+/* Reads the files again, and calls `event` for each new event. The launcher is the log's only
+ * writer, so its events come from its handle (rundir_remember_events) and not from the file. */
 void watch_look(struct watch *watch, void (*event)(void *context, const json_t *event),
                 void *context);
-
-/* For the log's only writer: from now on the events come from its handle, and not from the file. */
-void watch_leave_log(struct watch *watch);
 
 void watch_end(struct watch *watch);
 

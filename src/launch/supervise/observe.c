@@ -10,6 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/keeper_call.h"
 #include "base/match.h"
 #include "base/message.h"
 #include "base/say.h"
@@ -105,14 +106,12 @@ static void note_failed_check(struct supervision *s, uint32_t host, const json_t
     health_accuse(&s->health, name, EVIDENCE_PROOF, text);
 }
 
-/* A controller that makes no calls is of an earlier release. So the launcher follows the log's file
- * until the first call. A full disk only delays the line. */
-static void log_event(struct task *task, json_t *event)
+/* A controller's first call has no event. A full disk only delays the line. */
+static void log_event(struct supervision *s, json_t *event)
 {
-    if (request_queue_begin(&task->requests))
-        watch_leave_log(&task->watch);
+    s->chores.has_call = true;
     if (json_is_object(event))
-        rundir_log(task->settings->rundir, event, NULL);
+        rundir_log(s->task.settings->rundir, event, NULL);
 }
 
 /* doc/developers/channel.md lists the calls. A call of an earlier incarnation has no effect,
@@ -148,7 +147,7 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
         return;
     }
     if (!strcmp(kind, "event") && is_current)
-        log_event(task, json_object_get(message, "event"));
+        log_event(s, json_object_get(message, "event"));
     else if (!strcmp(kind, "member"))
         lost_hosts_take_member(&s->lost_hosts, host, message);
     else if (!strcmp(kind, "request") && is_running)
@@ -434,6 +433,20 @@ static void tell_gone(struct supervision *s)
                                                   .linger_s = awaits_news ? signal_news_s : 0});
 }
 
+/* A controller calls before it writes its first status. A call that takes longer than --detect
+ * would come from a lost host, so twice that time shows a controller that makes no calls. */
+static void demand_calls(struct supervision *s)
+{
+    struct error error;
+    if (s->chores.has_call || s->task.settings->plain || s->task.watch.status.epoch <= 0 ||
+        clock_now_s() < s->monitor.timing.seen_s + 2 * s->task.settings->detect_s)
+        return;
+    error_set(&error, ONWARD_ERR_INPUT,
+              "the program does not call the launcher: expected it to be linked with libonward 0.8 "
+              "or later, and to get the variable " CHANNEL_VARIABLE);
+    task_fail(&s->task, &error);
+}
+
 /* Looks for every way in which the incarnation can fail. `is_gone` must be older than the last look
  * at the files, so that the files hold all that mpirun's processes wrote. */
 static void look_for_failure(struct supervision *s, bool is_gone, bool lingers)
@@ -471,6 +484,7 @@ static void look_at_incarnation(struct supervision *s)
         bool lingers = plain_turn(&s->plain, &s->monitor.detector.exits, is_gone);
         observe_files(s);
         show_status(s);
+        demand_calls(s);
         host_changes_look(&s->task, &s->host_watch);
         joins_look(&s->joins, false);
         requests_look_for_early_stop(&s->requests);

@@ -139,8 +139,6 @@ void requests_look_for_early_stop(struct requests *requests)
     struct run_request request;
     double now_s = clock_now_s();
     bool found = false;
-    /* Once a stop is known, the request that waits is the launcher's own. A program that opens its
-     * task before the kill needs that one. */
     if (requests->task->supervisor.stop.is_asked || now_s < requests->stop_look_s ||
         now_s - requests->task->supervisor.run.begun_s < opening_s ||
         !supervisor_has_nothing_to_save(&requests->task->supervisor))

@@ -148,7 +148,8 @@ static int open_parts(struct supervision *s, struct error *error)
     for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++)
         unsetenv(inherited[i]);
     board_open(&s->task.board, &s->task.keepers, rundir_path(s->task.settings->rundir));
-    s->task.requests = (struct request_queue){s->task.settings->rundir, &s->task.board, NULL};
+    s->task.requests = request_queue_open(s->task.settings->rundir, &s->task.board);
+    rundir_remember_events(s->task.settings->rundir);
     int code = signals_open(&s->signals, error);
     if (code == ONWARD_OK)
         code = child_adopt_orphans(error);

@@ -20,6 +20,7 @@
 struct chores {
     double look_s, metrics_s, evidence_s;
     bool has_told_anew;
+    bool has_call;       /* some controller has called this launcher */
     double slow_quiet_s; /* until then --notify is not told of slow workers */
 };
 

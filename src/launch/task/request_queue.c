@@ -7,9 +7,9 @@
 
 enum { MOST_QUEUED = 4096 };
 
-bool request_queue_begin(struct request_queue *queue)
+struct request_queue request_queue_open(struct rundir *rundir, struct board *board)
 {
-    return !queue->list && (queue->list = json_array()) != NULL;
+    return (struct request_queue){rundir, board, json_array()};
 }
 
 void request_queue_close(struct request_queue *queue)
@@ -39,8 +39,6 @@ json_t *request_queue_fetch(struct request_queue *queue)
 
 int request_queue_put(struct request_queue *queue, struct run_request *request, struct error *error)
 {
-    if (!queue->list)
-        return rundir_put_request(queue->rundir, request, error);
     if (json_array_size(queue->list) >= MOST_QUEUED ||
         json_array_append_new(queue->list, rundir_encode_request(queue->rundir, request)) != 0)
         return error_set(error, ONWARD_ERR_LIMIT, "request %s: no room beside %zu that wait",
@@ -54,7 +52,7 @@ bool request_queue_withdraw(struct request_queue *queue, const char *name)
     json_t *own = dequeue(queue, "name", name);
     bool was_queued = own != NULL;
     json_decref(own);
-    return was_queued || rundir_withdraw_request(queue->rundir, name);
+    return was_queued;
 }
 
 int request_queue_take(struct request_queue *queue, struct run_request *request, bool *found,

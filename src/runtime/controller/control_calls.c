@@ -54,7 +54,7 @@ static void await_request(struct control_calls *calls)
     calls->is_taking = false;
 }
 
-/* A call without an event tells the launcher that this controller fetches requests by calls. The
+/* A call without an event tells the launcher that this controller makes calls. The
  * launcher's answer shows that the log has the former controller's last events. */
 void control_begin_calls(struct onward *ow)
 {

@@ -16,8 +16,8 @@
 /* Writes arrays.json, unless it has these arrays already. */
 int flush_describe(const char *run, const struct checkpoint_array *arrays, uint32_t array_count,
                    struct error *error);
-/* Returns false for a task whose copies are unknown: it has not begun, its program keeps the state
- * itself, or its program has the library of release 0.7 or before. */
+/* Returns false for a task whose copies are unknown: it has not begun, or its program keeps the
+ * state itself. */
 bool flush_is_described(const char *run);
 
 /* Slots have no checksums of their own, so the launcher compares their `digest`. That is 0 for a

@@ -335,8 +335,8 @@ json_t *rundir_encode_message(const struct user_message *message);
 json_t *rundir_make_event(const struct rundir *rundir, const char *event, int64_t epoch,
                           int64_t step, json_t *extra);
 int rundir_log(struct rundir *rundir, json_t *event, struct error *error);
-/* From now on each event that this handle logs is also added to the array, which it takes over. */
-void rundir_remember_events(struct rundir *rundir, json_t *unread);
+/* From now on each event that this handle logs is also kept for rundir_take_events. */
+void rundir_remember_events(struct rundir *rundir);
 /* Returns the events since the call before, which the caller releases. NULL: none are remembered.
  */
 json_t *rundir_take_events(struct rundir *rundir);

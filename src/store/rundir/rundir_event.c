@@ -139,10 +139,10 @@ int rundir_log(struct rundir *rundir, json_t *event, struct error *error)
     return rundir_write_kept(rundir, error);
 }
 
-void rundir_remember_events(struct rundir *rundir, json_t *unread)
+void rundir_remember_events(struct rundir *rundir)
 {
     json_decref(rundir->unread);
-    rundir->unread = unread;
+    rundir->unread = json_array();
 }
 
 json_t *rundir_take_events(struct rundir *rundir)

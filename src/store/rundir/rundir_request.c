@@ -78,16 +78,6 @@ int rundir_put_request(struct rundir *rundir, struct run_request *request, struc
     return rundir_judge_access(code, error);
 }
 
-bool rundir_withdraw_request(const struct rundir *rundir, const char *name)
-{
-    bool is_removed = false;
-    char file[NAME_MAX + 16], path[PATH_MAX];
-    snprintf(file, sizeof file, "requests/%.200s" SUFFIX, name);
-    if (file_join(path, sizeof path, rundir->path, file, NULL) == ONWARD_OK)
-        is_removed = unlink(path) == 0;
-    return is_removed;
-}
-
 /* Replaces a file name by that of the next newer request, or by "" if there is none. "" stands
  * before the oldest request, too. */
 static int find_next(const char *directory, char name[NAME_MAX + 1], struct error *error)

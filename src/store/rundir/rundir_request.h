@@ -28,8 +28,6 @@ int rundir_put_request(struct rundir *rundir, struct run_request *request, struc
 #define REQUESTS_KEY "requests"
 json_t *rundir_encode_request(const struct rundir *rundir, struct run_request *request);
 bool rundir_decode_request(const struct rundir *rundir, json_t *root, struct run_request *request);
-/* Withdraws the named request. Returns false if the request was already taken. */
-bool rundir_withdraw_request(const struct rundir *rundir, const char *name);
 /* Takes the oldest waiting request, and sets *found. A malformed request, a stranger's, or one for
  * another task is moved to NAME.rejected. The result is then ONWARD_ERR_INPUT, with the file's name
  * and what was expected. ONWARD_ERR_FENCED means that a newer incarnation took over; the request is

@@ -4,7 +4,11 @@
  *     fake_member HOST PID SECONDS [ends|joined]
  *
  * claims to be process PID on HOST for so long; with "ends" it says at last that it leaves. With
- * "joined" it has a member's number. */
+ * "joined" it has a member's number.
+ *
+ *     fake_member REQUEST
+ *
+ * makes a call as a controller does, and prints the answer. */
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -14,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/beat.h"
+#include "base/keeper_call.h"
 
 enum { BEATS_PER_S = 10, TURN_US = 1000000 / BEATS_PER_S };
 
@@ -41,10 +46,22 @@ static void send_beat(struct beat *beat)
         perror("fake_member");
 }
 
+static int call(const char *request)
+{
+    enum { LIMIT_S = 60 };
+    int socket = keeper_call(request);
+    char *answer = keeper_call_await(&socket, LIMIT_S);
+    int status = answer && puts(answer) >= 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    free(answer);
+    return status;
+}
+
 int main(int argc, char **argv)
 {
     const char *incarnation = getenv("ONWARD_INCARNATION");
     struct beat beat = {.rank = -1, .complete_step = -1};
+    if (argc == 2)
+        return call(argv[1]);
     if (argc < 4 || !incarnation || open_target(getenv("ONWARD_BEAT"), &beat) != 0)
         return EXIT_FAILURE;
     snprintf(beat.host, sizeof beat.host, "%s", argv[1]);

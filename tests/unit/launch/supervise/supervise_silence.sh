@@ -5,6 +5,7 @@
 . "${srcdir:-.}/tests/unit/launch/supervise/supervise_lib.sh"
 
 silent() { run silent 0 --detect 0.5; relaunches 1; says 'the controller was silent for 6 s'; }
+no_calls() { run no-calls 2 --detect 1; relaunches 0; says 'does not call the launcher: expected it to be linked with libonward 0.8'; }
 restores() {
     run restores 0 --detect 0.5; relaunches 0; says 'taking in the state of step 5, 3 GB for each worker (from the checkpoint)'
 }
@@ -21,7 +22,7 @@ hosts() {
 }
 
 lanes=
-for lane in restores hosts members silent restores_for_ever; do
+for lane in restores hosts members silent no_calls restores_for_ever; do
     mkdir "$work/$lane"
     (work=$work/$lane; export ONWARD_DIR="$work" ONWARD_FAKE="$work"; $lane; finish) &
     lanes="$lanes $!"
