@@ -33,8 +33,9 @@ static void take_table(struct option_list *list, const struct argp_option *table
     for (const struct argp_option *option = table; option && !is_end(option); option++)
         if (!(option->flags & (OPTION_ALIAS | OPTION_DOC)) && list->count < OPTION_LIST_MAX)
             list->entries[list->count++] = (struct option_entry){
-                option, (option->flags & OPTION_HIDDEN) != 0,
-                option->key > ' ' && option->key < 127 ? (char)option->key : '\0', 0};
+                .option = option,
+                .hidden = (option->flags & OPTION_HIDDEN) != 0,
+                .letter = option->key > ' ' && option->key < 127 ? (char)option->key : '\0'};
 }
 
 static void take_all(struct option_list *list, const struct argp *argp)
@@ -52,12 +53,14 @@ static void mark(struct option_list *list, const struct argp_option *table)
         for (int i = 0; i < list->count; i++) {
             struct option_entry *entry = &list->entries[i];
             int place = place_of(note->name, entry->option->name);
-            if (place && !strcmp(note->doc, "first"))
+            if (place && !strcmp(note->doc, "first")) {
                 entry->first = place;
-            else if (place)
+            } else if (place) {
                 entry->hidden = true;
-            else if (place_of(note->name, (const char[]){'-', entry->letter, '\0'}))
+                entry->expected = note->arg;
+            } else if (place_of(note->name, (const char[]){'-', entry->letter, '\0'})) {
                 entry->letter = '\0';
+            }
         }
     }
 }

@@ -22,22 +22,25 @@ enum option_group {
 
 /* These macros make entries of a verb's option table that argp ignores. NAMES lists long option
  * names, separated by blanks. OPTIONS_FIRST names the options that help shows first.
- * OPTIONS_WITHOUT names shared options that mean nothing for this verb; they are still accepted for
- * compatibility with earlier releases. A name such as -d takes only that letter from its option. */
+ * OPTIONS_WITHOUT names shared options that mean nothing for this verb, which refuses them. A name
+ * such as -d takes only that letter from its option. OPTIONS_INSTEAD also says what the verb
+ * expects. */
 #define OPTIONS_FIRST(NAMES)                                                                       \
     {                                                                                              \
         NAMES, 0, NULL, OPTION_DOC, "first", 0                                                     \
     }
-#define OPTIONS_WITHOUT(NAMES)                                                                     \
+#define OPTIONS_WITHOUT(NAMES) OPTIONS_INSTEAD(NAMES, "an option that --help lists")
+#define OPTIONS_INSTEAD(NAMES, EXPECTED)                                                           \
     {                                                                                              \
-        NAMES, 0, NULL, OPTION_DOC, "without", 0                                                   \
+        NAMES, 0, EXPECTED, OPTION_DOC, "without", 0                                               \
     }
 
 enum { OPTION_LIST_MAX = 128 };
 
 struct option_entry {
     const struct argp_option *option; /* Aliases follow the option in its table. */
-    bool hidden;                      /* The option means nothing for this verb. */
+    bool hidden;                      /* Help and completion leave the option out. */
+    const char *expected;             /* in place of an option that the verb refuses, or NULL */
     char letter;                      /* of its short form, or 0 */
     int first; /* the position in OPTIONS_FIRST, counted from 1, or 0 if absent */
 };

@@ -68,7 +68,27 @@ struct outer {
     const char *name;
     void *input;
     int stopped_at; /* the next word when argp found an error */
+    struct option_list list;
+    /* --help, and the options that the verb refuses. argp looks here before it asks the verb. */
+    struct argp_option options[OPTION_LIST_MAX + 3];
 };
+
+static const char *verb_of(const struct outer *outer)
+{
+    const char *space = strrchr(outer->name, ' ');
+    return space ? space + 1 : outer->name;
+}
+
+static void list_outer_options(struct outer *outer)
+{
+    struct argp_option *next = outer->options;
+    *next++ = (struct argp_option){"help", '?', NULL, 0, "show this help", -1};
+    *next++ = (struct argp_option){NULL, 'h', NULL, OPTION_ALIAS, NULL, 0};
+    option_list_make(&outer->list, outer->argp);
+    for (int i = 0; i < outer->list.count; i++)
+        if (outer->list.entries[i].expected)
+            *next++ = *outer->list.entries[i].option;
+}
 
 /* Wraps every verb's parser. */
 static error_t parse_outer(int key, char *text, struct argp_state *state)
@@ -86,34 +106,36 @@ static error_t parse_outer(int key, char *text, struct argp_state *state)
         outer->stopped_at = state->next;
         return 0;
     default:
+        for (int i = 0; i < outer->list.count; i++) {
+            const struct option_entry *entry = &outer->list.entries[i];
+            if (entry->expected && entry->option->key == key)
+                options_refuse("%s: --%s means nothing for this verb: expected %s", verb_of(outer),
+                               entry->option->name, entry->expected);
+        }
         return ARGP_ERR_UNKNOWN;
     }
 }
-
-static const struct argp_option help_option[] = {{"help", '?', NULL, 0, "show this help", -1},
-                                                 {NULL, 'h', NULL, OPTION_ALIAS, NULL, 0},
-                                                 {NULL, 0, NULL, 0, NULL, 0}};
 
 /* After an error getopt still points at a cluster of short options, but has moved past any other
  * word. So both words are checked. */
 static void refuse_word(const struct outer *outer, int argc, char **argv)
 {
-    struct option_list list;
     char text[512];
-    const char *space = strrchr(outer->name, ' '), *verb = space ? space + 1 : outer->name;
+    const char *verb = verb_of(outer);
     int at = outer->stopped_at;
-    option_list_make(&list, outer->argp);
-    if ((at > 1 && option_list_explain(&list, argv[at - 1], text, sizeof text)) ||
-        (at < argc && option_list_explain(&list, argv[at], text, sizeof text)))
+    if ((at > 1 && option_list_explain(&outer->list, argv[at - 1], text, sizeof text)) ||
+        (at < argc && option_list_explain(&outer->list, argv[at], text, sizeof text)))
         options_refuse("%s: %s", verb, text);
     options_refuse("%s: %s: expected nothing more", verb, at < argc ? argv[at] : argv[argc - 1]);
 }
 
 void options_parse(const struct argp *argp, const char *name, int argc, char **argv, void *input)
 {
-    struct outer outer = {argp, name, input, 0};
+    struct outer outer = {.argp = argp, .name = name, .input = input};
+    list_outer_options(&outer);
     const struct argp_child children[] = {{.argp = argp}, {.argp = NULL}};
-    const struct argp whole = {.options = help_option, .parser = parse_outer, .children = children};
+    const struct argp whole = {
+        .options = outer.options, .parser = parse_outer, .children = children};
     unsigned flags = ARGP_IN_ORDER | ARGP_NO_HELP | ARGP_NO_ERRS;
     error_t failed = argp_parse(&whole, argc, argv, flags, NULL, &outer);
     if (failed && outer.stopped_at)

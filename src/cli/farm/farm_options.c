@@ -268,8 +268,6 @@ static void check_input(struct farm_options *options)
         options_refuse("farm: --csv and --tsv: expected no --null and no --colsep beside them");
     if (!input->template && (input->header || input->max_values))
         options_refuse("farm: --header and --max-args: expected a COMMAND");
-    if (options->launch.step_count >= 0)
-        options_refuse("farm: --steps: a farm has a step for each command");
 }
 
 static void take_joblog(struct farm_options *options, char *path)

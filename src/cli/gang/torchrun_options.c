@@ -12,7 +12,7 @@
 #include "cli/base/options.h"
 
 /* The options from KEY_NEEDLESS on tune torchrun's agent and rendezvous, which onward lacks. The
- * options from KEY_ABSENT on would change what the ranks do. */
+ * options from KEY_ABSENT on would change what the ranks do. Help leaves both kinds out. */
 enum { KEY_FIRST = 2048, KEY_NEEDLESS = 2100, KEY_SIGNALS = 2120, KEY_ABSENT = 2140 };
 enum { NAME_BYTES = 64 };
 
@@ -43,17 +43,17 @@ static const struct argp_option table[] = {
      GROUP_OUTPUT},
     {"log-line-prefix-template", KEY(PREFIX), "TEXT", 0, "the prefix of --tee", GROUP_OUTPUT},
     {"local-ranks-filter", KEY(FILTER), "R,...", 0, "show only these local ranks", GROUP_OUTPUT},
-    {"rdzv-conf", KEY_NEEDLESS, "TEXT", 0, "", 0},
-    {"monitor-interval", KEY_NEEDLESS + 1, "SECONDS", 0, "", 0},
-    {"start-method", KEY_NEEDLESS + 2, "NAME", 0, "", 0},
-    {"local-addr", KEY_NEEDLESS + 3, "HOST", 0, "", 0},
-    {"exit-barrier-timeout", KEY_NEEDLESS + 4, "SECONDS", 0, "", 0},
-    {"signals-to-handle", KEY_SIGNALS, "LIST", 0, "", 0},
-    {"event-log-handler", KEY_ABSENT, "NAME", 0, "", 0},
-    {"logs-specs", KEY_ABSENT + 1, "NAME", 0, "", 0},
-    {"numa-binding", KEY_ABSENT + 2, "MODE", 0, "", 0},
-    {"duplicate-stdout-filters", KEY_ABSENT + 3, "LIST", 0, "", 0},
-    {"duplicate-stderr-filters", KEY_ABSENT + 4, "LIST", 0, "", 0},
+    {"rdzv-conf", KEY_NEEDLESS, "TEXT", OPTION_HIDDEN, "", 0},
+    {"monitor-interval", KEY_NEEDLESS + 1, "SECONDS", OPTION_HIDDEN, "", 0},
+    {"start-method", KEY_NEEDLESS + 2, "NAME", OPTION_HIDDEN, "", 0},
+    {"local-addr", KEY_NEEDLESS + 3, "HOST", OPTION_HIDDEN, "", 0},
+    {"exit-barrier-timeout", KEY_NEEDLESS + 4, "SECONDS", OPTION_HIDDEN, "", 0},
+    {"signals-to-handle", KEY_SIGNALS, "LIST", OPTION_HIDDEN, "", 0},
+    {"event-log-handler", KEY_ABSENT, "NAME", OPTION_HIDDEN, "", 0},
+    {"logs-specs", KEY_ABSENT + 1, "NAME", OPTION_HIDDEN, "", 0},
+    {"numa-binding", KEY_ABSENT + 2, "MODE", OPTION_HIDDEN, "", 0},
+    {"duplicate-stdout-filters", KEY_ABSENT + 3, "LIST", OPTION_HIDDEN, "", 0},
+    {"duplicate-stderr-filters", KEY_ABSENT + 4, "LIST", OPTION_HIDDEN, "", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 
 const char *torchrun_verb = "gang";

@@ -36,12 +36,6 @@ struct torchrun_options {
     bool tags_lines;                     /* --tee stood alone, which is onward's own form */
 };
 
-/* Help leaves these options out, because they have no effect or are refused. */
-#define TORCHRUN_UNLISTED                                                                          \
-    "rdzv-conf monitor-interval start-method local-addr exit-barrier-timeout "                     \
-    "signals-to-handle event-log-handler logs-specs numa-binding "                                 \
-    "duplicate-stdout-filters duplicate-stderr-filters"
-
 /* The verb that reads the line, for messages: "gang" or "torchrun". */
 extern const char *torchrun_verb;
 #define torchrun_refuse(format, ...) options_refuse("%s: " format, torchrun_verb, ##__VA_ARGS__)

@@ -14,8 +14,8 @@ static error_t parse_attach(int key, char *text, struct argp_state *state)
 
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};
 
-static const struct argp_option option_table[] = {OPTIONS_WITHOUT("json"),
-                                                  {NULL, 0, NULL, 0, NULL, 0}};
+static const struct argp_option option_table[] = {
+    OPTIONS_INSTEAD("json", "`onward status --json' for that"), {NULL, 0, NULL, 0, NULL, 0}};
 
 static const struct argp attach_argp = {
     .options = option_table,
@@ -32,8 +32,6 @@ static int attach_main(int argc, char **argv)
     struct rundir *rundir = NULL;
     struct error error;
     options_parse(&attach_argp, "onward attach", argc, argv, &options);
-    if (options.json)
-        options_refuse("attach: --json: expected `onward status --json' for that");
     if (standing_open(&options, &rundir, &error) != ONWARD_OK)
         return say_error(&error);
     int exit_code = follower_run(rundir, (struct follower_settings){.has_led = false});

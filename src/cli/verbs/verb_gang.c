@@ -78,10 +78,6 @@ static error_t parse_gang(int key, char *text, struct argp_state *state)
         torchrun_refuse("expected a script or a command, as in `onward %s --nproc-per-node 2 "
                         "train.py'",
                         torchrun_verb);
-    case ARGP_KEY_SUCCESS:
-        if (options->launch.step_count >= 0)
-            torchrun_refuse("--steps: a gang runs until its command ends");
-        return 0;
     default:
         return ARGP_ERR_UNKNOWN;
     }
@@ -89,7 +85,7 @@ static error_t parse_gang(int key, char *text, struct argp_state *state)
 
 static const struct argp_option option_table[] = {
     OPTIONS_FIRST("nproc-per-node nnodes hosts module workers task"),
-    OPTIONS_WITHOUT("steps checkpoint keep keep-every keep-best verify " TORCHRUN_UNLISTED),
+    OPTIONS_WITHOUT("steps checkpoint keep keep-every keep-best verify"),
     {"nproc-per-worker", KEY_PER_WORKER, "K", 0, "run K ranks at each worker (default 1)", 0},
     {"gang-restarts", KEY_RESTARTS, "N", 0,
      "start all again when a rank failed, at most N times (default 3); in a line of torchrun this "
@@ -110,7 +106,8 @@ static const struct argp gang_argp = {
 
 static const struct argp_option script_option_table[] = {
     OPTIONS_FIRST("nproc-per-node nnodes hosts module task"),
-    OPTIONS_WITHOUT("steps workers min max verify replace recovery " TORCHRUN_UNLISTED),
+    OPTIONS_WITHOUT("steps verify replace recovery"),
+    OPTIONS_INSTEAD("workers min max", "--nnodes and --nproc-per-node"),
     {"grace", KEY_GRACE, "SECONDS", 0,
      "between SIGTERM and SIGKILL, for a script that does not train (default 30)", 0},
     {"env", KEY_VARIABLE, "NAME[=VALUE]", 0,
@@ -301,10 +298,6 @@ static int torchrun_main(int argc, char **argv)
     torchrun_verb = options.passed.verb;
     launch_options_init(launch);
     parse(&options, &script_argp, "onward torchrun", argc, argv);
-    if (launch->workers || launch->min_workers || launch->max_workers || launch->recovery)
-        torchrun_refuse(
-            "-n, --min, --max and --recovery are not for a script with fixed ranks: expected "
-            "--nnodes and --nproc-per-node");
     int64_t restarts = launch->supervise.max_restarts;
     bool starts = take_torchrun(&options);
     launch->supervise.max_restarts = restarts;

@@ -3,6 +3,10 @@
 # shellcheck source=tests/unit/launch/supervise/supervise_lib.sh
 . "${srcdir:-.}/tests/unit/launch/supervise/supervise_lib.sh"
 
+refused 2 'gang: --checkpoint means nothing for this verb: expected an option that --help lists' gang -n 2 --checkpoint 5 -- true
+refused 2 'farm: --steps means nothing' farm --steps=3 true ::: 1
+refused 2 'attach: --json means nothing.*status --json' attach -j none
+refused 2 'resume: --task means nothing' resume --task none
 refused 2 'nosuch: expected a program that can be executed' gang -n 2 --task none -- nosuch
 refused 2 "$work/nowhere: No such file or directory" status --dir "$work/nowhere"
 run complete 0; says 'task complete complete after 20 steps'; state complete
