@@ -18,6 +18,7 @@ python_files = \
 	python/onward/_runtime/channel.py \
 	python/onward/_runtime/detour.py \
 	python/onward/_runtime/evidence.py \
+	python/onward/_runtime/doubt_file.py \
 	python/onward/_runtime/failure.py \
 	python/onward/_runtime/first_versions.py \
 	python/onward/_runtime/free_memory.py \

@@ -35,11 +35,6 @@ checks:
       COORD|VELOCITY|MASS|FORCE|CHI|S|THERMOSTAT_ENERGY|RNG_INIT|AVERAGES|\\w*RESTART\\w*|\
       PRINT|EACH|ENERGY|PROGRAM_RUN_INFO|TRAJECTORY|VELOCITIES|FORCES|CELL|STRESS)(\\s|$)"
     or_refuse: expected a section of &MOTION whose state and files a restart is known to keep
-  - if: {has: '^\s*&FORCE_EVAL'}
-    after: '^\s*&FORCE_EVAL'
-    before: '^\s*&(END\s+FORCE_EVAL|MOTION)'
-    lacks: '^\s*&PRINT\s*\n\s*&([^R]|R[^E])'
-    or_warn: a file that this section appends to has the steps since the last restart twice
   - lacks: '^\s*(PROJECT(_NAME)?|STEPS|STEP_START_VAL)\s.*\$'
     or_refuse: expected the value itself, without a variable
   - if: {has: '^\s*RUN_TYPE\s+M'}
@@ -64,6 +59,13 @@ doubts:
     after: failure
     text: &twice an output with its own FORMAT or FILENAME may have the frames since the last restart file twice
   - {if: [*uncut, {has: '^\s*RUN_TYPE\s+M'}, {lacks: *each_step}], after: restart, text: *twice}
+  - if: &prints
+      after: '^\s*&FORCE_EVAL'
+      before: '^\s*&(END\s+FORCE_EVAL|MOTION)'
+      has: '^\s*&PRINT\s*\n\s*&([^R]|R[^E])'
+    after: failure
+    text: &appended a file that a section &PRINT of &FORCE_EVAL appends to may have the steps since the last restart file twice
+  - {if: [*prints, {has: '^\s*RUN_TYPE\s+M'}, {lacks: *each_step}], after: restart, text: *appended}
 rewritten:
   - {file: '{project}-RESTART.wfn', older: '{project}-RESTART.wfn.bak-1'}
   - {file: '{project}-RESTART.kp', older: '{project}-RESTART.kp.bak-1'}

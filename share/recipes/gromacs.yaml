@@ -36,9 +36,6 @@ checks:
       dd|ddorder|dds|dlb|rdd|rcon|gcom|pforce|stepout|resetstep|nice|\
       (no)?(v|append|reprod|tunepme|ddcheck|confout|resethway|quiet|backup|copyright)|nocpnum)( |$))"
     or_refuse: expected one simulation that writes its checkpoints under one name, with the usual options
-  - in: line
-    lacks: ' -noappend( |$)'
-    or_warn: with -noappend, the parts of an output may overlap; `gmx trjcat' drops such frames
   # The first word of a line is an action of PLUMED, or a keyword of the action above.
   # The work of a bias, as of MOVINGRESTRAINT, begins at 0 in each start.
   - only: "^\\s*(\\S+:\\s+)?(\\S+=\\S*|\\.\\.\\.|NOPBC|COMPONENTS|CALC_RCT|NLIST|\
@@ -51,6 +48,9 @@ checks:
   - lacks: '\bPRINT\b'
     or_warn: with each restart, PLUMED repeats the header of this file, and the row of the checkpoint's step. It also begins PLUMED.OUT anew
 doubts:
+  - if: {in: line, has: ' -noappend( |$)'}
+    after: failure
+    text: the parts that -noappend writes may overlap; `gmx trjcat' drops such frames
   - if: {in: '{system}.tpr', has: 'colvar\s*\{'}
     after: restart
     text: the files of Colvars, such as *.colvars.traj, begin anew or overlap

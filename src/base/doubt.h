@@ -11,6 +11,8 @@
 /* A task that has this file in its run directory does not end with status 0. The file has one line,
  * by the first process that has found a doubt after it was too late to refuse. */
 #define DOUBT_FILE "doubt.txt"
+/* The same holds for each file in this folder. Such a doubt may be taken back. */
+#define DOUBT_FOLDER "doubts"
 
 static inline bool doubt_is_accepted(void)
 {

@@ -310,6 +310,50 @@ def unfinished():
             child.communicate()
 
 
+def slow_writer():
+    def write():
+        descriptor = os.open("saved", os.O_WRONLY | os.O_CREAT)
+        begun.set()
+        may_end.wait()
+        os.write(descriptor, b"whole")
+        os.close(descriptor)
+        has_ended.set()
+
+    train, numbers = steps()
+    begun, may_end, has_ended, fate = threading.Event(), threading.Event(), threading.Event(), os.environ["FATE"]
+    for event in (begun, may_end, has_ended):
+        onward.ignore(event)
+    for step in numbers:
+        train()
+        if step == 2:
+            threading.Thread(target=write, daemon=True).start()
+            begun.wait()
+        if step == 5 and begun.is_set():
+            may_end.set()
+            has_ended.wait()
+    if fate == "removed":
+        os.remove("saved")
+    elif fate:
+        text = read("saved") if fate == "reread" else "new"
+        with open("new" if fate == "replaced" else "saved", "w") as file:
+            file.write(text)
+        if fate == "replaced":
+            os.replace("new", "saved")
+
+
+def static_command():
+    train, numbers = steps()
+    program, when = os.environ["STATIC"], os.environ["WHEN"]
+    with open("log", "w", buffering=1) as log:
+        if when in ("setup", "clears"):
+            subprocess.run([program, *["log"] * (when == "clears")], check=True)
+        for step in numbers:
+            train()
+            print(step, file=log)
+            if when == str(step):
+                subprocess.run([program], check=True)
+
+
 def draws_its_data_once():
     if not os.path.exists("data.npy"):
         numpy.save("data.npy", numpy.random.randn(40, 4).astype("float32"))

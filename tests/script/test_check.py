@@ -130,7 +130,7 @@ def test_bare_number_counts_in_steps_that_read_no_clock(task):
     made = task("shapes_check.by_hand")
     made.start(saves=never, stop=20, HIDDEN="output")
     again = made.start(20, never, HIDDEN="output")
-    assert ['lacks the line "20 16"' in each for each in again.warnings] == [True]
+    assert ['lacks the line "20 16"' in each for each in again.warnings + again.doubts] == [True, True]
 
 
 def test_journal_of_an_earlier_release_is_compared(task):

@@ -102,12 +102,14 @@ def test_lines_of_others_stay(task):
     made.start(KILL="11")
     with open(made.work / "table", "a") as file:
         file.write("other 2\n")
-    assert made.start(5).warnings == []
+    again = made.start(5)
+    assert (again.warnings, again.doubts) == ([], [])
     own = [f"own {step}" for step in range(12)]
     assert (made.work / "table").read_text().splitlines() == [*own[:5], "other 1", "other 2", *own[5:]]
     with open(made.work / "table", "a") as file:
         print("other 3", file=file, flush=True)
-        assert "some lines may repeat" in made.start(8).warnings[0]
+        again = made.start(8)
+        assert "some lines may repeat" in again.warnings[0] and "some lines may repeat" in again.doubts[0]
     assert (made.work / "table").read_text().count("other") == 3
 
 
@@ -125,7 +127,9 @@ def test_lost_temporary_files_are_named(task, tmp_path):
     made.start(KILL="10")
     for path in glob.glob(f"{tmp_path}/tmp/*/log"):
         shutil.rmtree(os.path.dirname(path))
-    assert any("/log: is a temporary file" in each for each in made.start(5).warnings)
+    again = made.start(5)
+    assert any("/log: is a temporary file" in each for each in again.warnings)
+    assert any("/log: is a temporary file" in each for each in again.doubts)
 
 
 def test_unfinished_files_are_named(task):
@@ -134,13 +138,41 @@ def test_unfinished_files_are_named(task):
     assert "by-child: is being written by another process" in warnings
 
 
-def test_static_program_is_named(task, tmp_path):
+@pytest.mark.parametrize("step, fate, is_doubted", [(4, "", True), (8, "", False), (4, "removed", False),
+                                                    (4, "rewritten", False), (4, "replaced", False),
+                                                    (4, "reread", True)])
+def test_restored_unfinished_file_is_a_doubt_while_it_lasts(task, step, fate, is_doubted):
+    made = task("shapes_files.slow_writer")
+    assert made.start(KILL="10", facts={"is_unchecked": True}, FATE=fate).doubts == []
+    again = made.start(step, facts={"is_unchecked": True}, FATE=fate)
+    assert again.status == 0 and again.steps[-1] == 12
+    assert ["saved: is being written by another thread" in each for each in again.doubts] == [True] * is_doubted
+
+
+@pytest.fixture
+def static_program(tmp_path):
+    """It empties the files that it gets."""
+    source = b"#include <unistd.h>\nint main(int n, char **v) { return n > 1 && truncate(v[1], 0); }"
     program = str(tmp_path / "static")
     if not shutil.which("cc") or subprocess.run(["cc", "-static", "-xc", "-o", program, "-"],
-                                                input=b"int main() { return 0; }").returncode:
+                                                input=source).returncode:
         pytest.skip("no static C library")
-    warnings = task("shapes_files.static_program").start(STATIC=program).warnings
+    return program
+
+
+def test_static_program_is_named(task, static_program):
+    warnings = task("shapes_files.static_program").start(STATIC=static_program).warnings
     assert "static: is a static program" in warnings[0]
+
+
+@pytest.mark.parametrize("when, doubt", [("2", None), ("7", "is a static program"), ("11", None), ("setup", None),
+                                         ("clears", "log: has lost bytes in the repeated setup")])
+def test_static_program_is_a_doubt_if_it_may_have_done_harm(task, static_program, when, doubt):
+    made = task("shapes_files.static_command")
+    assert made.start(KILL="9", STATIC=static_program, WHEN=when).doubts == []
+    again = made.start(5, STATIC=static_program, WHEN=when)
+    assert again.status == 0 and again.steps[-1] == 12
+    assert [doubt in each for each in again.doubts] == [True] * bool(doubt)
 
 
 _WITNESS = """

@@ -17,5 +17,6 @@ memory=400
 begin memory memory 40 onward run --task memory --max-restarts 1 troubled
 await 300 is_over "$job"
 said 'task memory failed .*for lack of memory; the limit there is 400 MiB'
+said 'Slurm ends the job as OUT_OF_MEMORY even if the task completes'
 said 'step 40 is saved'
 nothing_runs

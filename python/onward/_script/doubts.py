@@ -5,7 +5,8 @@ the task, with all of its state, unless the user has accepted it.
 """
 from typing import Any, Dict, Iterable, List
 
-from . import member
+from .._runtime import doubt_file
+from . import clocks, member
 
 ACCEPTANCE = "ONWARD_UNCHECKED=1"
 _MOST_LACKS = 8
@@ -42,6 +43,15 @@ class Doubts:
         """Call this before the restore changes any file."""
         for text in manifest.get("lacks", ()):
             self.refuse(f"the saved state is incomplete: {text}")
+
+    def record(self, text: str) -> None:
+        """It is too late to refuse. The training goes on, and the task does not end with status 0."""
+        doubt_file.write(self._start.run, text)
+        self._start.warn(text)
+
+    def record_unless_timed(self, text: str) -> None:
+        """As record(), for repeated steps that differ. Steps that read the clock differ without onward, too."""
+        (self._start.warn if clocks.was_read else self.record)(text)
 
     def refuse(self, text: str) -> None:
         """Returns only if the user has accepted an inexact restore."""

@@ -77,6 +77,7 @@ class Steps:
         self._first_draws: Optional[int] = start.manifest and start.manifest.get("first_draws")
         self._outline: Dict[str, int] = start.manifest.get("outline", {}) if start.manifest else {}
         self._repeated_first: Optional[Fingerprint] = None
+        self._interrupted_step = 0  # The earlier start has begun this step, and has left no record of it.
         self._history: int = start.manifest.get("history", 0) if start.manifest else self._number
         self._restored_history, self._stopped_step = self._history, 0
         self._phase = Phase.REPEATED_SETUP if start.manifest else Phase.SETUP
@@ -121,11 +122,13 @@ class Steps:
         self._member.send(member.ARRIVED, code=int(not is_checked))
         with guard.CHECK:
             self._written.expect([step, self._history], self._sizes_after(step))
+        files.libfiles.repeat_steps(True)
         self._prepare_repeat()
 
     def end_training(self) -> None:
         """The script leaves the outermost loop that has had steps. Another training may follow."""
         self.end_witness_steps()
+        files.libfiles.repeat_steps(self._phase is Phase.REPEATING)
         if self._drill:
             self._drill.end_training()
 
@@ -150,7 +153,8 @@ class Steps:
             self._member.end_step(step, 0, False, None)
         following = self._journal.read(step + 1)
         if self._phase is Phase.REPEATING and following and following.history == self._history:
-            self._start.warn(f"the script ends after step {step}, but went on from there before the restore")
+            self._start.doubts.record_unless_timed(
+                f"the script ends after step {step}, but went on from there before the restore")
         self._member.await_backlog()
         if self._drill:
             self._drill.end(step)
@@ -160,6 +164,8 @@ class Steps:
     def _take_step(self) -> Optional[float]:
         """Returns the newest loss that is known."""
         self._iterators.step += 1
+        if self._iterators.step == self._interrupted_step:
+            files.libfiles.repeat_steps(False)
         loss = None
         with guard.CHECK:
             if not guard.CHECK.has_failed:
@@ -259,6 +265,7 @@ class Steps:
         if not self._was_shown(following):
             self._start.output.hold_back(self._sizes_after(step))
         if not following:
+            self._interrupted_step = step + 1
             self._judge.end_repeating()
             self._go(Event.LAST_RECORD)
             self._member.send(member.VERIFIED)

@@ -1,11 +1,8 @@
 """Warnings about a training's result. The launcher repeats a recorded one in the task's last line."""
-import contextlib
-import os
 from typing import Set
 
+from .._runtime import doubt_file
 from .._runtime.runtime import Runtime
-
-_FILE = "doubt.txt"  # src/base/doubt.h
 
 
 class Doubts:
@@ -24,8 +21,5 @@ class Doubts:
     def record(self, text: str) -> None:
         """As warn(), for a model that may be wrong. The task then does not end with status 0."""
         if text not in self._said and self._runtime.is_launched:
-            with contextlib.suppress(OSError):  # Another worker was first, or the disk is full.
-                with open(os.path.join(self._runtime.directory, _FILE), "x",
-                          opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
-                    file.write(text + "\n")
+            doubt_file.write(self._runtime.directory, text)
         self.warn(text)

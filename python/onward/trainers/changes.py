@@ -30,7 +30,7 @@ Record = Dict[str, Any]  # has "appended" and "changed", each a dict by Path
 _MODULE = "module "  # begins the path of a global variable
 _REMOVED = "\0removed"  # stands for ABSENT in what is sent or stored
 _REMEDY = "expected onward.keep() on it before the training, or onward.ignore() if no result depends on it"
-_MOST_SENT_BYTES = 16 << 20  # of a tensor that a layer or a global variable gets in a step
+_COSTLY_BYTES = 16 << 20  # of a tensor that a layer or a global variable gets in a step
 
 
 def have_equal_values(one: Any, other: Any) -> bool:
@@ -258,9 +258,12 @@ class Changes:
         found = self._rest.changed_bulk(self._look(False)) if self._rest else {}
         self._late.update(found)
         for name in dict.fromkeys(map(_name, found.values())):
-            self._session().task.step_parts.doubts.record(
-                f"{name} has changed, and is too large to be watched in each step. If a step's own code has "
-                f"changed it, and not a hook, the result is wrong; {_REMEDY}")
+            self.doubt(f"{name} has changed, and is too large to be watched in each step. If a step's own "
+                       f"code has changed it, and not a hook, the result is wrong; {_REMEDY}")
+
+    def doubt(self, text: str) -> None:
+        """The task goes on, and does not end with status 0."""
+        self._session().task.step_parts.doubts.record(text)
 
     # ---- a part ----------------------------------------------------------------------------------
     def _become(self, rank: int, stack: contextlib.ExitStack) -> bool:
@@ -306,10 +309,9 @@ class Changes:
         tensors = _tensors_in(new) if path[-1] != CONTENTS or not hasattr(new, "shape") else []
         if any(each.requires_grad for each in tensors):
             self._activations.add(path)
-        elif path not in self._activations and sum(map(watch.size_of, tensors)) > _MOST_SENT_BYTES:
-            self._activations.add(path)
-            self._session().warn(f"the step leaves large tensors in {_name(path)}. They stay on their "
-                                 "worker, so the result is wrong if a later step reads them")
+        elif path not in self._activations and sum(map(watch.size_of, tensors)) > _COSTLY_BYTES:
+            self._session().warn(f"the step leaves large tensors in {_name(path)}, which all workers get. "
+                                 "If no later step reads them, onward.ignore() spares that time")
         return bool(tensors) and path in self._activations
 
     def _record(self, seen: Watch, record: Record) -> List[Any]:

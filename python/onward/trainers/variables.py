@@ -92,12 +92,16 @@ class Variables:
                      "large": [each.cpu() for each in capture.blobs if len(each) >= _SMALL_BYTES]}
         missed = {name: each.kind for name, each in capture.uncopyable.items()
                   if "." in name or each.kind != "builtins.function"}  # A global function is a late import.
-        for name, kind in itertools.islice(missed.items(), 8):
-            self._warn(f"{name[-80:]} changes, and onward cannot copy a {kind}: a new worker would miss "
-                       "that. onward.keep() in the script saves it, and onward.ignore() ends this warning")
-        return saved
+        lacks = [f"{name[-80:]} changes, and onward cannot copy a {kind}: a new worker would miss that. "
+                 "onward.keep() in the script saves it, and onward.ignore() ends this warning"
+                 for name, kind in itertools.islice(missed.items(), 8)]
+        for text in lacks:
+            self._warn(text)
+        return {**saved, "lack": lacks[0]} if lacks else saved
 
     def load(self, saved: Saved) -> None:
+        if "lack" in saved:
+            self._changes.doubt(saved["lack"])
         sizes = [size for size in saved["sizes"] if size < _SMALL_BYTES]
         small, large = iter(saved["small"].split(sizes) if sizes else ()), iter(saved["large"])
         blobs = [next(small).clone() if size < _SMALL_BYTES else next(large) for size in saved["sizes"]]

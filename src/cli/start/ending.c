@@ -1,6 +1,8 @@
 /* ending.c - see ending.h. */
 #include "cli/start/ending.h"
 
+#include <dirent.h>
+#include <fcntl.h>
 #include <jansson.h>
 #include <limits.h>
 #include <stdio.h>
@@ -63,6 +65,13 @@ static bool read_doubt(const struct rundir *rundir, char doubt[ERROR_TEXT_BYTES]
     char path[PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/" DOUBT_FILE, rundir_path(rundir));
     FILE *file = fopen(path, "re");
+    snprintf(path, sizeof path, "%s/" DOUBT_FOLDER, rundir_path(rundir));
+    DIR *folder = file ? NULL : opendir(path);
+    for (const struct dirent *mark; folder && !file && (mark = readdir(folder));)
+        if (*mark->d_name != '.')
+            file = fdopen(openat(dirfd(folder), mark->d_name, O_RDONLY | O_CLOEXEC), "r");
+    if (folder)
+        closedir(folder);
     if (!file)
         return false;
     if (!fgets(doubt, ERROR_TEXT_BYTES, file))

@@ -101,8 +101,10 @@ void libraries_flush(void)
 {
     for (int fd = 0; fd < follow_descriptor_end() && has_unknown_streams(); fd++)
         if (follow_stream(fd))
-            follow_warn(fd, "may lack lines after a restart, unless the block flushes it: onward "
-                            "can flush the streams of a shared libstdc++ only");
+            follow_warn(fd,
+                        "may lack lines after a restart, unless the block flushes it: onward "
+                        "can flush the streams of a shared libstdc++ only",
+                        false);
     pthread_mutex_lock(&filebufs.mutex);
     for (size_t i = 0; i < filebufs.count; i++) {
         int (**functions)(void *) = *(int (***)(void *))(void *)filebufs.at[i];

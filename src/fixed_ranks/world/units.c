@@ -54,8 +54,10 @@ static void name_units(void)
 {
     for (int fd = 0; module_find && fd < follow_descriptor_end(); fd++)
         if (follow_may_know(fd) && module_find(fd) != NO_UNIT)
-            follow_warn(fd, "stays open in a Fortran library other than the shared libgfortran, so "
-                            "a restart may write to a wrong position in it");
+            follow_warn(fd,
+                        "stays open in a Fortran library other than the shared libgfortran, so "
+                        "a restart may write to a wrong position in it",
+                        true);
 }
 
 void units_flush_output(void)

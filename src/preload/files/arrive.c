@@ -12,6 +12,7 @@
 #include "preload/files/alias.h"
 #include "preload/files/children.h"
 #include "preload/files/detach.h"
+#include "preload/files/doubts.h"
 #include "preload/files/family.h"
 #include "preload/files/follow.h"
 #include "preload/files/mappings.h"
@@ -76,8 +77,8 @@ static bool adopt(int fd, const char *path)
         fstat(fd, &status) != 0)
         return true;
     if (position && status.st_size < position->head.number)
-        files_tell_loss(path, "was open in a library, and begins anew: the run directory has the "
-                              "old file in files/*/cut");
+        doubts_add(path, "was open in a library, and begins anew: the run directory has the "
+                         "old file in files/*/cut");
     bool is_done = (!path_exists(path) || undo_file(path, &lost)) && lost.count == 0 &&
                    follow_create(path) && path_copy(place, path);
     table_clear(&lost);
@@ -181,8 +182,8 @@ static void move_mapping(struct mapping *mapping)
         return;
     alias_apply_all(mapping->path);
     if (!mapping_move(mapping, mapping->path, true))
-        files_tell_loss(mapping->path,
-                        "is mapped into memory, and what the program writes there is lost");
+        doubts_add(mapping->path,
+                   "is mapped into memory, and what the program writes there is lost");
 }
 
 static int move_directory(void)
@@ -199,8 +200,20 @@ static int move_directory(void)
                            "entering %.500s again after the restore", path);
 }
 
+static void check_lengths(void)
+{
+    struct stat status;
+    for (const struct entry *entry = record.at; entry < record.at + record.count; entry++)
+        if (entry->head.kind == ENTRY_LENGTH && entry_is_reachable(entry) &&
+            (stat(entry->path, &status) != 0 || status.st_size < entry->head.number))
+            doubts_add(entry->path, "has lost bytes in the repeated setup, which has run a program "
+                                    "that onward cannot follow");
+}
+
 int arrive_now(void)
 {
+    if (record.count > 0 && files.progress->has_run_unfollowed)
+        check_lengths();
     files.phase = FILES_FOLLOWING;
     alias_arrive();
     written_forget();

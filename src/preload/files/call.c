@@ -12,6 +12,7 @@
 #include "base/outage.h"
 #include "preload/files/alias.h"
 #include "preload/files/arrive.h"
+#include "preload/files/doubts.h"
 #include "preload/files/files.h"
 #include "preload/files/first_inputs.h"
 #include "preload/files/follow.h"
@@ -221,7 +222,7 @@ static bool find_canonical(int directory, const char *given, bool follows, bool 
     if (scratch_canonical(directory, given, follows, path))
         return true;
     if (changes && errno == ENAMETOOLONG && strlen(given) < PATH_MAX) {
-        files_warn(given, "cannot be put back after a failure: its whole path is too long");
+        doubts_risk(given, "cannot be put back after a failure: its whole path is too long");
         errno = ENAMETOOLONG;
     }
     return false;
@@ -456,6 +457,8 @@ static int rename_followed(const char *from, const char *to, unsigned flags, ren
         stamps_hold(from, false, false);
     if (!is_directory && files_follow(to))
         stamps_hold(to, false, !replaces);
+    if (stamps_is_renewed(to))
+        doubts_settle(to);
     bool is_written = files_follow(from)
                           ? journal_add(ENTRY_MOVE, from, to, is_directory ? MOVES_DIRECTORY : 0)
                           : follow_create(to);
@@ -467,7 +470,7 @@ static int rename_followed(const char *from, const char *to, unsigned flags, ren
     if (is_written)
         journal_retract();
     if (*aside && rename(aside, to) != 0)
-        files_warn(to, "has been moved to %.200s, and cannot be moved back", aside);
+        doubts_add(to, "has been moved to %.200s, and cannot be moved back", aside);
     errno = reason;
     return -1;
 }

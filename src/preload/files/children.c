@@ -141,7 +141,7 @@ void children_note(struct bytes *record)
             head.host = entry_host(slot->text);
             entry_encode(record, head, slot->text, "");
             if (!slot->is_of_setup && !follow_has_open(slot->text))
-                files_warn(slot->text, FOLLOW_UNFINISHED, "another process");
+                follow_note_doubt(record, slot->text, FOLLOW_UNFINISHED("another process"));
         }
     }
 }

@@ -26,13 +26,15 @@ struct slot {
 
 struct progress {
     atomic_int phase;
-    _Atomic int64_t step;      /* of the newest note */
-    _Atomic int64_t waypoint;  /* that the rank has passed or repeated last, or 0 */
-    atomic_bool shows_past;    /* The rank sees the files as they were at that waypoint. */
-    struct files_process rank; /* as it was when it began */
-    int fd;                    /* of this memory, in a script's rank */
-    _Atomic int64_t mark_ns;   /* when a program has ended that left an empty file, or 0 */
-    off_t mark_offset;         /* of that file's entry, which is the last of */
+    _Atomic int64_t step;           /* of the newest note */
+    _Atomic int64_t waypoint;       /* that the rank has passed or repeated last, or 0 */
+    atomic_bool shows_past;         /* The rank sees the files as they were at that waypoint. */
+    atomic_bool repeats_steps;      /* An earlier start has begun the rank's present step, too. */
+    atomic_bool has_run_unfollowed; /* a program, in the repeated setup */
+    struct files_process rank;      /* as it was when it began */
+    int fd;                         /* of this memory, in a script's rank */
+    _Atomic int64_t mark_ns;        /* when a program has ended that left an empty file, or 0 */
+    off_t mark_offset;              /* of that file's entry, which is the last of */
     char mark_journal[PATH_MAX];
     int64_t mark_step;                   /* `step` at mark_ns */
     int64_t mark_rank_time_ns;           /* the rank's processor time at mark_ns */

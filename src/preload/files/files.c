@@ -12,6 +12,7 @@
 #include "preload/files/call.h"
 #include "preload/files/children.h"
 #include "preload/files/detach.h"
+#include "preload/files/doubts.h"
 #include "preload/files/first_inputs.h"
 #include "preload/files/follow.h"
 #include "preload/files/job.h"
@@ -370,6 +371,22 @@ void onward_files_suspend(void)
 void onward_files_resume(void)
 {
     files_suspended -= files_suspended > 0;
+}
+
+void onward_files_repeat_steps(int repeats)
+{
+    if (files.progress)
+        files.progress->repeats_steps = repeats;
+}
+
+void onward_files_doubt(const char *path, const char *reason, int is_risk)
+{
+    files_lock();
+    if (is_risk)
+        doubts_risk(path, reason);
+    else
+        doubts_add(path, "%s", reason);
+    files_unlock();
 }
 
 const char *onward_files_warning(void)

@@ -121,6 +121,12 @@ ONWARD_FILES_API void onward_files_end_first_inputs(void);
 ONWARD_FILES_API void onward_files_suspend(void);
 ONWARD_FILES_API void onward_files_resume(void);
 
+/* Tells whether an earlier start has begun the present step, too (doubts.h). */
+ONWARD_FILES_API void onward_files_repeat_steps(int repeats);
+/* The file is not as an undisturbed run would have it. With `is_risk`, that holds only in a
+ * repeated step. */
+ONWARD_FILES_API void onward_files_doubt(const char *path, const char *reason, int is_risk);
+
 /* Returns the next warning for the user, or NULL. The text is valid until the next call. */
 ONWARD_FILES_API const char *onward_files_warning(void);
 

@@ -18,6 +18,8 @@ libfiles_la_SOURCES = \
 	src/preload/files/children.h \
 	src/preload/files/detach.c \
 	src/preload/files/detach.h \
+	src/preload/files/doubts.c \
+	src/preload/files/doubts.h \
 	src/preload/files/family.c \
 	src/preload/files/family.h \
 	src/preload/files/files.c \

@@ -15,6 +15,7 @@
 #include "preload/files/alias.h"
 #include "preload/files/appends.h"
 #include "preload/files/children.h"
+#include "preload/files/doubts.h"
 #include "preload/files/family.h"
 #include "preload/files/kept.h"
 #include "preload/files/mirror.h"
@@ -67,7 +68,8 @@ struct descriptor {
     FILE *stream;
     dev_t device;
     ino_t inode;
-    pid_t thread; /* that has opened it after a script's setup, or 0 */
+    const char *doubt; /* why a restore cannot put the open file back, or NULL */
+    pid_t thread;      /* that has opened it after a script's setup, or 0 */
     bool appends, is_mapped, is_vouched;
     bool is_fresh;      /* it has not appended yet */
     bool may_overwrite; /* stdio has it, and has stood before the file's end */
@@ -124,13 +126,21 @@ bool follow_is_changed(int fd)
     return follow_may_know(fd) && ((const struct file *)descriptors[fd].row->value)->is_changed;
 }
 
-void follow_warn(int fd, const char *text)
+void follow_warn(int fd, const char *text, bool is_doubt)
 {
     files_lock();
     const char *path = follow_path(fd);
     if (path && follow_is_changed(fd))
         files_warn(path, "%s", text);
+    if (path && is_doubt)
+        descriptors[fd].doubt = text;
     files_unlock();
+}
+
+void follow_note_doubt(struct bytes *record, const char *path, const char *reason)
+{
+    files_warn(path, "%s", reason);
+    entry_encode(record, entry_head(ENTRY_DOUBT, 0), path, reason);
 }
 
 FILE *follow_stream(int fd)
@@ -147,7 +157,7 @@ static struct row *activate(const char *path, const struct stat *status)
         row = NULL;
     }
     if (!row) {
-        files_warn(path, "cannot be put back after a failure: out of memory");
+        doubts_risk(path, "cannot be put back after a failure: out of memory");
         return NULL;
     }
     struct file *file = row->value;
@@ -368,6 +378,8 @@ bool follow_open(const char *path, int flags)
     if (!S_ISREG(status.st_mode) || !(flags & O_TRUNC) || fails || access(path, W_OK) != 0)
         return false;
     hold(path, false);
+    if (stamps_is_renewed(path))
+        doubts_settle(path);
     if (!renew(path, &status))
         follow_truncate(path, 0);
     return false;
@@ -391,6 +403,8 @@ void follow_opened(int fd, const char *path, bool is_changed, bool is_created)
         stamps_hold(path, appends, true);
     else if (is_held)
         hold(path, appends || !follow_is_arriving);
+    if (is_held && is_created && !follow_is_arriving && stamps_is_renewed(path))
+        doubts_settle(path);
     if (!appends && is_created)
         file->has_ranges = false;
     else if (!appends)
@@ -405,10 +419,11 @@ void follow_opened(int fd, const char *path, bool is_changed, bool is_created)
     } else if (is_changed)
         begin_change(row, &status);
     if (fd >= FOLLOW_DESCRIPTORS) {
-        files_warn(path, "may not be put back after a failure: its descriptor %d is too high", fd);
+        doubts_risk(path, "may not be put back after a failure: its descriptor is too high");
         return;
     }
     descriptors[fd].stream = NULL;
+    descriptors[fd].doubt = NULL;
     descriptors[fd].may_overwrite = false;
     descriptors[fd].device = status.st_dev;
     descriptors[fd].inode = status.st_ino;
@@ -560,6 +575,8 @@ void follow_remove(const char *path, bool is_replaced, char *aside)
         return;
     }
     mirror_look_for_given(path, true);
+    if (!is_replaced)
+        doubts_settle(path);
     /* A blob has all of an original, so a script may clear a data set without any reading. */
     if (is_replaced || status.st_mtime >= files.task_begin_s - 1)
         hold(path, false);
@@ -642,8 +659,8 @@ static void expose_mapping(int fd)
     bool has_changed =
         file->mapped.tv_sec > 0 && memcmp(&file->mapped, &status.st_mtim, sizeof file->mapped) != 0;
     if (has_changed && !file->is_map_kept && is_small)
-        files_warn(row->path, "is one of many files that are mapped for writing, so a restart may "
-                              "not put it back: map inputs only for reading");
+        doubts_risk(row->path, "is one of many files that are mapped for writing, so a restart may "
+                               "not put it back: map inputs only for reading");
     if (files.phase == FILES_FOLLOWING)
         file->mapped = status.st_mtim;
     file->is_map_written |= has_changed;
@@ -719,12 +736,15 @@ static void note_descriptor(int fd, struct bytes *record)
     head.host = file->host;
     entry_encode(record, head, row->path, end);
     if (!descriptors[fd].appends && is_other_thread(descriptors[fd].thread))
-        files_warn(row->path, FOLLOW_UNFINISHED, "another thread");
+        follow_note_doubt(record, row->path, FOLLOW_UNFINISHED("another thread"));
+    if (descriptors[fd].doubt)
+        follow_note_doubt(record, row->path, descriptors[fd].doubt);
     if (descriptors[fd].is_vouched || !is_opaque(fd, row->path))
         return;
     entry_encode(record, entry_head(ENTRY_OPAQUE, 0), row->path, "");
-    files_warn(row->path, "stays open from step to step in HDF5, netCDF or a compressor, so a "
-                          "restart cannot put it back: close it after each write");
+    follow_note_doubt(record, row->path,
+                      "stays open from step to step in HDF5, netCDF or a compressor, so a "
+                      "restart cannot put it back: close it after each write");
 }
 
 void follow_end_setup(void)

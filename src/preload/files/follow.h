@@ -12,8 +12,9 @@
 
 enum { FOLLOW_DESCRIPTORS = 1 << 16 };
 
-#define FOLLOW_UNFINISHED                                                                          \
-    "is being written by %s while onward copies the state, so a restart from that copy leaves it " \
+#define FOLLOW_UNFINISHED(writer)                                                                  \
+    "is being written by " writer                                                                  \
+    " while onward copies the state, so a restart from that copy leaves it "                       \
     "unfinished: wait for the writer before the next step"
 
 /* Descriptors that are opened while this is set are those of the setup. */
@@ -29,8 +30,11 @@ bool follow_has_open(const char *path);
 int follow_descriptor_end(void);
 /* Returns the path of the descriptor's active file, or NULL. */
 const char *follow_path(int fd);
-/* Warns of the descriptor's file if the task has written to it. Takes the lock itself. */
-void follow_warn(int fd, const char *text);
+/* Warns of the descriptor's file if the task has written to it. With `is_doubt`, so does each note
+ * while the file is open, by the next call; `text` has to last. Takes the lock itself. */
+void follow_warn(int fd, const char *text, bool is_doubt);
+/* Warns of the file. A restore of this record makes that a doubt (doubts.h). */
+void follow_note_doubt(struct bytes *record, const char *path, const char *reason);
 /* Returns whether the task has written to the descriptor's file. */
 bool follow_is_changed(int fd);
 /* The stream of stdio that has the descriptor, if a wrapper has opened it. */

@@ -43,9 +43,10 @@ enum entry_kind {
     ENTRY_CHANGED,  /* in views: the task has changed path since its setup */
     ENTRY_PAST,     /* in views: `other` says what path was at the waypoint `number` */
     /* In journals; see stamps.h: */
-    ENTRY_FOUND,  /* path has the stamp `other`, and is about to change */
-    ENTRY_LEFT,   /* path has the stamp `other`. number: 1 if the change built on what it had */
-    ENTRY_RESTORE /* in journals: `number` is an enum restore_stage */
+    ENTRY_FOUND,   /* path has the stamp `other`, and is about to change */
+    ENTRY_LEFT,    /* path has the stamp `other`. number: 1 if the change built on what it had */
+    ENTRY_RESTORE, /* in journals: `number` is an enum restore_stage */
+    ENTRY_DOUBT    /* in records: `other` says why a restore of this note cannot put path back */
 };
 
 enum { MOVES_DIRECTORY = 1 }; /* as the number of an ENTRY_MOVE */

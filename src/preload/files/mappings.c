@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "preload/files/doubts.h"
 #include "preload/files/kept.h"
 #include "preload/files/scratch.h"
 
@@ -95,8 +96,7 @@ static void share_again(struct mapping *mapping)
                                 ? table_find(&made_private, key)
                                 : NULL;
     if (row && !mapping_move(mapping, row->value, true))
-        files_tell_loss(row->value,
-                        "is mapped into memory, and what the program writes there is lost");
+        doubts_add(row->value, "is mapped into memory, and what the program writes there is lost");
 }
 
 void mappings_share_again(void)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/guess.h"
+#include "preload/files/doubts.h"
 #include "preload/files/job.h"
 #include "preload/files/mirror.h"
 #include "preload/files/writers.h"
@@ -229,11 +230,12 @@ static int restore_file(const char *path, const struct output *output)
     if (source) {
         path_date_directory(path);
         writers_adopt(path);
-    } else
-        files_warn(path, "%s, and has been %s since. onward has no copy of it",
-                   output->flags & OUTPUT_UNSURE ? "was written while this line ran"
-                                                 : "is an output of this line",
-                   file.now.st_mode ? "changed" : "removed");
+    } else /* A job script may clear away the outputs of a line that is complete. */
+        (files.rank < 0 || (output->flags & OUTPUT_UNSURE) ? files_warn : doubts_add)(
+            path, "%s, and has been %s since. onward has no copy of it",
+            output->flags & OUTPUT_UNSURE ? "was written while this line ran"
+                                          : "is an output of this line",
+            file.now.st_mode ? "changed" : "removed");
     mirror_adopt(path, output, source == file.copy_path ? 0 : MIRROR_REWRITTEN);
     return ONWARD_OK;
 }

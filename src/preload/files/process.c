@@ -12,7 +12,6 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "base/doubt.h"
 #include "base/guess.h"
 #include "base/match.h"
 #include "base/path_traits.h"
@@ -132,19 +131,6 @@ void files_warn(const char *path, const char *format, ...)
               warnings.count + 1 == MOST_WARNINGS ? "; further files are not named" : "");
     if ((warnings.texts[warnings.count] = strdup(warning.text)))
         warnings.count++;
-}
-
-void files_tell_loss(const char *path, const char *reason)
-{
-    char place[PATH_MAX];
-    files_warn(path, "%s", reason);
-    int fd = path_join(place, files.run, "/" DOUBT_FILE)
-                 ? open(place, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)
-                 : -1;
-    if (fd < 0)
-        return;
-    dprintf(fd, "%s: %s\n", path, reason);
-    close(fd);
 }
 
 const char *files_next_warning(void)

@@ -76,8 +76,6 @@ bool files_are_repeated(void);
 
 /* Queues "PATH: TEXT" for onward_files_warning, once for each path. */
 void files_warn(const char *path, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* The same for data that a restore has lost. The task then does not end with status 0. */
-void files_tell_loss(const char *path, const char *reason);
 const char *files_next_warning(void);
 void files_forget_warnings(void);
 

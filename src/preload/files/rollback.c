@@ -10,6 +10,7 @@
 
 #include "preload/files/appends.h"
 #include "preload/files/await.h"
+#include "preload/files/doubts.h"
 #include "preload/files/files.h"
 #include "preload/files/first_versions.h"
 #include "preload/files/job.h"
@@ -157,12 +158,14 @@ static size_t previous(const struct entries *history, size_t end, struct moment 
     return 0;
 }
 
-/* Python names the script's temporary files itself, and only those that a rank misses. */
-static void name_unreachable(const struct rollback *rollback, const struct entry *entry)
+/* Python names the script's temporary files itself, and only those that a rank misses. The repeated
+ * steps mend a file that was only made, replaced or removed. */
+static void name_unreachable(const struct rollback *rollback, const struct entry *entry,
+                             bool has_grown)
 {
-    if (!rollback->leaders && !files_is_scripts_temporary(entry->path) &&
-        entry_changes_file(entry->head.kind))
-        files_warn(entry->path, "is not put back: it lies on another host's own disk");
+    if (!rollback->leaders && !files_is_scripts_temporary(entry->path))
+        (has_grown ? doubts_add : files_warn)(
+            entry->path, "is not put back: it lies on another host's own disk");
 }
 
 static bool undo(struct rollback *rollback, const struct entry *entry)
@@ -191,9 +194,12 @@ static int undo_history(struct rollback *rollback)
     const struct entries *history = &rollback->history;
     for (size_t end = history->count; (end = previous(history, end, rollback->note)) > 0; end--) {
         const struct entry *entry = &history->at[end - 1];
-        if (!is_own(rollback, entry))
-            name_unreachable(rollback, entry);
-        else if (!table_find(&rollback->opaque, entry->path) && !undo(rollback, entry))
+        enum entry_kind kind = entry->head.kind;
+        if (!is_own(rollback, entry) && entry_changes_file(kind))
+            name_unreachable(rollback, entry,
+                             kind == ENTRY_LENGTH || kind == ENTRY_APPEND || kind == ENTRY_PATCH);
+        if (is_own(rollback, entry) && !table_find(&rollback->opaque, entry->path) &&
+            !undo(rollback, entry))
             return error_set_errno(&files.error, ONWARD_ERR_IO, errno,
                                    "putting back %.300s, with its bytes in %.300s", entry->path,
                                    files.own);
@@ -221,6 +227,19 @@ static int by_path_and_longest(const void *left, const void *right)
     return order ? order : (a->head.number < b->head.number) - (a->head.number > b->head.number);
 }
 
+/* A library such as HDF5 completes its file as a stopped program ends, right behind the note. */
+static bool was_closed_at_stop(const struct rollback *rollback, const char *path)
+{
+    const struct entries *history = &rollback->history;
+    for (size_t end = history->count; table_find(&rollback->opaque, path) && end > 0; end--) {
+        const struct entry *entry = &history->at[end - 1];
+        if (!strcmp(entry->path, path))
+            return entry->head.kind == ENTRY_LEFT && entry->head.start == rollback->note.start &&
+                   entry->head.step == rollback->note.step;
+    }
+    return false;
+}
+
 /* Of several ranks that append to one file, the last to make its note has seen all their lines. */
 static int cut_to_records(struct rollback *rollback)
 {
@@ -231,13 +250,18 @@ static int cut_to_records(struct rollback *rollback)
         qsort(records->at, records->count, sizeof *records->at, by_path_and_longest);
     for (size_t i = 0; i < records->count; i++) {
         const struct entry *entry = &records->at[i];
+        if (entry->head.kind == ENTRY_DOUBT && files.rank == 0 &&
+            !was_closed_at_stop(rollback, entry->path))
+            doubts_add(entry->path, "%s", entry->other);
+        if (entry->head.kind == ENTRY_POSITION && !is_own(rollback, entry))
+            name_unreachable(rollback, entry, true);
         if (entry->head.kind != ENTRY_LENGTH || !strcmp(entry->path, done) ||
             table_find(&rollback->opaque, entry->path) ||
             (moves_with_rank(rollback, entry) && !is_own(rollback, entry)))
             continue;
         done = entry->path;
         if (!is_own(rollback, entry))
-            name_unreachable(rollback, entry);
+            name_unreachable(rollback, entry, false);
         else if (!*entry->other && !writers_allow(&rollback->writers, entry))
             continue;
         else if (!has_only_ranges(entry, records->at + records->count) &&
@@ -246,8 +270,9 @@ static int cut_to_records(struct rollback *rollback)
                                    "cutting %.300s, with its bytes in %.300s", entry->path,
                                    files.own);
         else if (!table_find(&rollback->lost, entry->path) &&
+                 !files_is_scripts_temporary(entry->path) &&
                  (stat(entry->path, &status) != 0 || status.st_size < entry->head.number))
-            files_warn(entry->path, "has lost some of the %lld bytes that it had at the copy",
+            doubts_add(entry->path, "has lost some of the %lld bytes that it had at the copy",
                        (long long)entry->head.number);
     }
     return ONWARD_OK;
@@ -493,10 +518,12 @@ static int undo_all(struct rollback *rollback)
     if (code == ONWARD_OK)
         code = cut_to_records(rollback);
     writers_end(&rollback->writers, &rollback->records);
+    /* A file that stays missing is one that the repeated steps remove or replace. */
     for (struct row *row = NULL; (row = table_next(&rollback->lost, row));)
         if (!path_below(row->path, files.run))
-            files_warn(row->path, "cannot be put back as it was at the copy: %s",
-                       (const char *)row->value);
+            (path_exists(row->path) && !rollback->writers.gives_back ? doubts_add : files_warn)(
+                row->path, "cannot be put back as it was at the copy: %s",
+                (const char *)row->value);
     return code;
 }
 

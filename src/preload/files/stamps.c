@@ -111,6 +111,12 @@ bool stamps_is_held(const char *path)
     return row && row->value && ((const struct hold *)row->value)->holder == files.pid;
 }
 
+bool stamps_is_renewed(const char *path)
+{
+    return stamps_is_held(path) &&
+           !((const struct hold *)table_find(&holds, path)->value)->builds_on_it;
+}
+
 bool stamps_hold(const char *path, bool builds_on_it, bool is_created)
 {
     char found[STAMP_BYTES] = "";

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/stream_files.h"
+#include "preload/files/doubts.h"
 #include "preload/files/job.h"
 #include "preload/files/mirror.h"
 
@@ -42,7 +43,7 @@ static void add_log(const struct stream_file *file, int fd, bool restores)
         mirror_look_for_given(file->path, false);
     /* The task begins anew, and prints all lines again. */
     if (!restores && !*files.candidate && unlink(by_inode) == 0 && truncate(file->path, 0) != 0)
-        files_warn(file->path, "has some lines twice: %s", strerror(errno));
+        doubts_add(file->path, "has some lines twice: %s", strerror(errno));
     if (restores && !file->appends && file->pid == files.pid)
         lseek(file->fd, 0, SEEK_END);
 }

@@ -18,6 +18,7 @@
 #include "base/path_traits.h"
 #include "preload/files/call.h"
 #include "preload/files/children.h"
+#include "preload/files/doubts.h"
 #include "preload/files/family.h"
 #include "preload/files/files.h"
 #include "preload/files/first_inputs.h"
@@ -105,6 +106,19 @@ static size_t count_words(char *const *words)
     return count;
 }
 
+/* The arrival checks what such a program has done in a repeated setup. */
+static void tell_unfollowed(const char *program)
+{
+    static const char reason[] =
+        "is a static program or one in Go, so onward cannot follow its files: "
+        "a restart does not undo its work, and a repeated setup runs it again";
+    family_warn(program, reason);
+    if (files.progress->phase >= FILES_REPEATED_SETUP)
+        files.progress->has_run_unfollowed = true;
+    if (files.progress->repeats_steps)
+        doubts_mark(program, reason);
+}
+
 /* Sets launch->path, and returns the program's environment. `list` has room for three more. */
 static char *const *prepare(struct launch *launch, const char *path, bool searches,
                             char *const *given, char **list)
@@ -123,9 +137,7 @@ static char *const *prepare(struct launch *launch, const char *path, bool search
     if (!can_follow(file)) {
         /* Libraries run ldconfig and their own helpers, which leave the script's files alone. */
         if (!path_is(file, PATH_INSTALLED) && !begins_with(path_name(file), "ldconfig"))
-            family_warn(file,
-                        "is a static program or one in Go, so onward cannot follow its files: "
-                        "a restart does not undo its work, and a repeated setup runs it again");
+            tell_unfollowed(file);
         return given;
     }
     for (size_t i = 0; given && given[i]; i++)

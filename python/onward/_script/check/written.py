@@ -111,8 +111,8 @@ class Written:
             return
         for name, line in self._differences():
             if line:
-                self._start.warn(f"rank {self._start.rank} repeats its steps up to {step}, but writes "
-                                 f"something else: {name} lacks the line \"{line[:200]}\". Unless that line "
-                                 "depends on the clock, the restore has missed some state. `onward drill' "
-                                 "names the variable")
+                tell = self._start.warn if name == _STREAMS[1] else self._start.doubts.record_unless_timed
+                tell(f"rank {self._start.rank} repeats its steps up to {step}, but writes something else: "
+                     f"{name} lacks the line \"{line[:200]}\". Unless that line depends on the clock, the "
+                     "restore has missed some state. `onward drill' names the variable")
                 return

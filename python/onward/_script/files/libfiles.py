@@ -56,6 +56,15 @@ def warn(path: str, text: str) -> None:
         _warned.append(f"{path}: {text}")
 
 
+def doubt(path: str, text: str, is_risk: bool = False) -> None:
+    """The file is not as it should be. With `is_risk`, that holds only if the present step is a repeated one."""
+    library.onward_files_doubt(os.fsencode(path), text.encode(errors="replace"), int(is_risk))
+
+
+def repeat_steps(repeats: bool) -> None:
+    library.onward_files_repeat_steps(int(repeats))
+
+
 @contextlib.contextmanager
 def surviving(path: str) -> Iterator[None]:
     """An error in onward's work on a file is a warning, and the training goes on."""

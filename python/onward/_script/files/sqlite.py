@@ -18,7 +18,7 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Set
 from ..._variables.ownership import is_own_file
 from .. import guard
 from . import sqlite_changes, sqlite_log
-from .libfiles import library, path_of, surviving, suspended, warn
+from .libfiles import doubt, library, path_of, surviving, suspended
 from .sqlite_changes import Change, run
 
 _CARRIERS = ("sqlite3", "sqlalchemy", "sqlmodel", "pandas", "peewee", "dataset", "sqlite_utils", "contextlib")
@@ -176,7 +176,7 @@ class _Link:
         if not writes or not self.is_own or _Task.phase != "real" or verb == "pragma":
             return contextlib.nullcontext()
         if _UNFOLLOWED.match(sql) and (_Task.has_setup_ended or verb != "alter"):
-            warn(self.path, f"a restart does not put back what depends on \"{sql.strip()[:40]}\"")
+            doubt(self.path, f"a restart does not put back what depends on \"{sql.strip()[:40]}\"", True)
         if verb == "alter":
             sqlite_changes.drop_triggers(connection)
         else:

@@ -14,7 +14,7 @@ from typing import Any, Dict, Iterator, List, Optional
 
 from ..._variables.ownership import is_own_file
 from .. import guard
-from .libfiles import suspended, warn
+from .libfiles import doubt, suspended
 
 _MARK = "_ow_"  # as in src/preload/files/process.c
 _MOST_FILES, _CHECKED_BYTES = 64, 4096
@@ -76,8 +76,8 @@ def begin(seed: str, noted: Optional[Dict[str, Any]]) -> None:
         _Own.roots, _Own.setup_end_s = noted["roots"], noted["setup_end_s"]
         with suspended():
             for path in (path for path, described in noted["files"].items() if _describe(path) != described):
-                warn(path, "is a temporary file of the script, and is not here as it was at the copy, as "
-                           "after a move to another host: keep such files in the output folder")
+                doubt(path, "is a temporary file of the script, and is not here as it was at the copy, as "
+                            "after a move to another host: keep such files in the output folder")
 
 
 def end_setup() -> None:
