@@ -169,9 +169,11 @@ noinst_LTLIBRARIES += libridge.la
 ridge_libs = libridge.la
 endif
 
+include src/apps/frame/files.mk
 include src/apps/farm/files.mk
-
 include src/apps/gang/files.mk
+
+include src/fixed_ranks/command/files.mk
 include src/fixed_ranks/member/files.mk
 include src/fixed_ranks/block/files.mk
 

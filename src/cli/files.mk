@@ -7,8 +7,7 @@ include src/cli/base/files.mk
 include src/cli/view/files.mk
 include src/cli/options/files.mk
 include src/cli/start/files.mk
-include src/cli/farm/files.mk
-include src/cli/gang/files.mk
+include src/cli/torchrun/files.mk
 include src/cli/verbs/files.mk
 include src/cli/doctor/files.mk
 include src/cli/drill/files.mk

@@ -11,7 +11,7 @@
 
 #include "apps/farm/commands/commands.h"
 #include "apps/farm/farm_control.h"
-#include "apps/farm/member.h"
+#include "apps/frame/member.h"
 #include "base/clock.h"
 #include "store/io/file.h"
 #include "store/rundir/rundir.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "apps/farm/farm_control.h"
-#include "apps/farm/member.h"
+#include "apps/frame/member.h"
 
 static uint32_t number_host(struct farm_control *control, const char *name)
 {

@@ -11,7 +11,7 @@
 #include "apps/farm/farm.h"
 #include "apps/farm/farm_result.h"
 #include "apps/farm/farm_worker.h"
-#include "apps/farm/member.h"
+#include "apps/frame/member.h"
 #include "base/clock.h"
 #include "store/rundir/rundir.h"
 

@@ -8,8 +8,10 @@
 #include "apps/farm/commands/commands.h"
 #include "apps/farm/farm.h"
 #include "apps/farm/farm_command.h"
+#include "apps/farm/farm_kind.h"
 #include "apps/farm/farm_worker.h"
-#include "apps/farm/member.h"
+#include "apps/frame/member.h"
+#include "base/option_count.h"
 #include "store/rundir/rundir.h"
 
 enum {
@@ -57,7 +59,7 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
     struct farm_settings *settings = state->input;
     switch (key) {
     case KEY_RETRIES:
-        settings->retries = member_option_count(state, value, 0, 100);
+        settings->retries = option_count(state, value, 0, 100);
         return 0;
     case KEY_TIMEOUT:
         settings->timeout_s = seconds_of(state, value);
@@ -66,10 +68,10 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
         settings->grace_s = seconds_of(state, value);
         return 0;
     case KEY_MAX_FAILS:
-        settings->max_fails = member_option_count(state, value, 0, INT_MAX);
+        settings->max_fails = option_count(state, value, 0, INT_MAX);
         return 0;
     case KEY_MAX_LOSSES:
-        settings->max_losses = member_option_count(state, value, 1, 15);
+        settings->max_losses = option_count(state, value, 1, 15);
         return 0;
     case KEY_HALT:
         if (!halt_read(value, &settings->halt))
@@ -186,7 +188,8 @@ int main(int argc, char **argv)
     options.subtask_count = count;
     options.step_count = count;
     options.wants_finish = true;
-    options.program = "farm";
+    task_kind_add(&farm_kind);
+    options.program = farm_kind.name;
     code = start(&settings, &options, runner);
     runner_stop(runner, true);
     return onward_exit_code(code);

@@ -10,56 +10,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "host/runner/runner.h"
+#include "fixed_ranks/command/rank_settings.h"
 #include "onward.h"
 
-enum {
-    GANG_MAX_PER_WORKER = 256,
-    GANG_MAX_MEMBERS = 16384, /* the same limit as in src/core */
-    GANG_MAX_VARIABLES = 160,
-    GANG_ADDRESS_BYTES = 256,
-    GANG_TEXT_BYTES = 256
-};
-
-/* torchrun does not wait for what a rank leaves behind, such as a TensorBoard. Helpers that end
- * with their rank need a moment to clean up. */
-enum { GANG_BACKGROUND_S = 5 };
-
-struct gang_settings {
-    uint32_t per_worker;
-    uint32_t max_restarts; /* counts failed ranks, not changes of the lineup */
-    double grace_s;
-    char *const *command;
-    const char *task, *role;
-    const char *run_id; /* NULL: the task */
-    bool by_node;       /* The line is torchrun's: only one worker of each host gets ranks. */
-    bool has_virtual_ranks;
-    const char *variables[GANG_MAX_VARIABLES + 1]; /* of --env; they end with NULL */
-
-    /* If `nodes` is not 0, this task is only one of them, and other launchers start the rest. */
-    uint32_t nodes, node_rank;
-    const char *address; /* of rank 0; NULL: not given */
-    uint32_t port;       /* 0: not given */
-
-    /* The output; see gang_logs.h. A text is NULL if it was not given. */
-    bool tags_lines;
-    const char *log_directory, *redirects, *tees, *shown_ranks, *prefix;
-};
-
-/* The runner's order for one rank. */
-struct gang_order {
-    struct runner_name name; /* id: the rank; attempt: the generation, from 1 */
-    uint32_t world_size, local_rank, local_world_size, group_rank, group_world_size;
-    uint32_t restarts, max_restarts;
-    uint32_t port;
-    char address[GANG_ADDRESS_BYTES];
-};
+enum { GANG_TEXT_BYTES = 256 };
 
 /* The controller's message to a worker: whether its ranks should run. */
 struct gang_wish {
     uint64_t sequence; /* grows with each new wish; the worker echoes it */
     bool runs;
-    struct gang_order first; /* the worker's first rank; its other ranks are consecutive */
+    struct rank_order first; /* the worker's first rank; its other ranks are consecutive */
 };
 
 /* A worker's message to the controller: the state of its ranks. */
@@ -76,7 +36,7 @@ struct gang_standing {
 
 /* gang_control.c. Functions with a `context` belong to struct onward_service (member.h). */
 struct gang_control;
-struct gang_control *gang_control_create(const struct gang_settings *settings);
+struct gang_control *gang_control_create(const struct rank_settings *settings);
 void gang_control_destroy(struct gang_control *control);
 void gang_control_open(struct gang_control *control, struct onward *ow);
 int64_t gang_lead(void *context);
@@ -86,7 +46,7 @@ int64_t gang_serve(void *context);
 
 /* gang_worker.c */
 struct gang_worker;
-struct gang_worker *gang_worker_create(const struct gang_settings *settings,
+struct gang_worker *gang_worker_create(const struct rank_settings *settings,
                                        struct runner **runners);
 void gang_worker_destroy(struct gang_worker *worker);
 void gang_worker_open(struct gang_worker *worker, struct onward *ow);

@@ -8,12 +8,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "apps/farm/member.h"
+#include "apps/frame/member.h"
 #include "apps/gang/gang.h"
-#include "apps/gang/gang_address.h"
-#include "apps/gang/gang_logs.h"
 #include "base/clock.h"
 #include "base/private_mode.h"
+#include "fixed_ranks/command/rank_address.h"
+#include "fixed_ranks/command/rank_logs.h"
 #include "runtime/controller/awaited.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir.h"
@@ -26,13 +26,13 @@ static const double replacement_s = 20;
 struct gang_member {
     uint32_t member;
     bool works;
-    char host[GANG_ADDRESS_BYTES];
+    char host[RANK_ADDRESS_BYTES];
     struct gang_standing standing;
     struct gang_wish wish;
 };
 
 struct gang_control {
-    struct gang_settings settings;
+    struct rank_settings settings;
     struct onward *ow;
     struct gang_member *members;
     uint32_t member_count, worker_count;
@@ -48,7 +48,7 @@ struct gang_control {
     struct error error;
 };
 
-struct gang_control *gang_control_create(const struct gang_settings *settings)
+struct gang_control *gang_control_create(const struct rank_settings *settings)
 {
     struct gang_control *control = calloc(1, sizeof *control);
     if (!control)
@@ -83,7 +83,7 @@ static void add_failure(const struct gang_control *control, const struct gang_me
                         json_t *gang)
 {
     const char *run = onward_run_directory(control->ow);
-    struct gang_order order = member->wish.first;
+    struct rank_order order = member->wish.first;
     char path[PATH_BYTES];
     order.local_rank += member->standing.failed_rank - order.name.id;
     order.name.id = member->standing.failed_rank;
@@ -91,9 +91,9 @@ static void add_failure(const struct gang_control *control, const struct gang_me
     json_object_set_new(gang, "host", json_string(member->host));
     json_object_set_new(gang, "exit_status", json_integer(member->standing.exit_status));
     json_object_set_new(gang, "signal", json_integer(member->standing.signal));
-    gang_log_path(&control->settings, run, &order, GANG_LOG_ERR, path, sizeof path);
+    rank_log_path(&control->settings, run, &order, RANK_LOG_ERR, path, sizeof path);
     json_object_set_new(gang, "log", json_string(path));
-    gang_log_path(&control->settings, run, &order, GANG_LOG_ERROR_FILE, path, sizeof path);
+    rank_log_path(&control->settings, run, &order, RANK_LOG_ERROR_FILE, path, sizeof path);
     json_object_set_new(gang, "error_file", json_string(path));
 }
 
@@ -227,9 +227,9 @@ static uint32_t count_workers(const struct gang_control *control, const char *ho
 /* Assigns ranks in the order of the members. Rank 0 supplies MASTER_ADDR and MASTER_PORT. */
 static void give_ranks(struct gang_control *control)
 {
-    const struct gang_settings *settings = &control->settings;
+    const struct rank_settings *settings = &control->settings;
     uint32_t per_worker = settings->per_worker, hosts = count_hosts(control);
-    struct gang_order order = {.name = {settings->node_rank * per_worker, control->generation},
+    struct rank_order order = {.name = {settings->node_rank * per_worker, control->generation},
                                .world_size = control->world_size,
                                .group_rank = settings->node_rank,
                                .group_world_size = settings->nodes ? settings->nodes : hosts,
@@ -241,7 +241,7 @@ static void give_ranks(struct gang_control *control)
         if (!member->works)
             continue;
         if (!before) {
-            gang_find_address(member->host, hosts == 1, order.address);
+            rank_find_address(member->host, hosts == 1, order.address);
             if (settings->address)
                 snprintf(order.address, sizeof order.address, "%s", settings->address);
             order.port = settings->port    ? settings->port
@@ -268,7 +268,7 @@ static bool awaits_replacement(const struct gang_control *control)
 
 static void begin(struct gang_control *control)
 {
-    const struct gang_settings *settings = &control->settings;
+    const struct rank_settings *settings = &control->settings;
     char text[GANG_TEXT_BYTES];
     uint32_t size =
         (settings->nodes ? settings->nodes : control->worker_count) * settings->per_worker;

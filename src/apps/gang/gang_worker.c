@@ -6,29 +6,29 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "apps/farm/member.h"
+#include "apps/frame/member.h"
 #include "apps/gang/gang.h"
-#include "apps/gang/gang_address.h"
-#include "apps/gang/gang_logs.h"
-#include "apps/gang/gang_tee.h"
 #include "base/clock.h"
+#include "fixed_ranks/command/rank_address.h"
+#include "fixed_ranks/command/rank_logs.h"
+#include "fixed_ranks/command/rank_tee.h"
 
 /* The worker polls every WAIT_MS, or every QUICK_MS just after a change. */
 enum { WAIT_MS = 20, QUICK_MS = 1, QUICK_FOR_NS = 1000000000 };
 enum { SAY_NS = 50000000, GONE_EXIT = 70, KILL_S = 3, RESULTS = RUNNER_RESULTS_AT_ONCE };
 
 struct gang_worker {
-    const struct gang_settings *settings;
+    const struct rank_settings *settings;
     struct onward *ow;
     struct runner **runners; /* one per rank */
-    struct gang_tee *tees;   /* two per rank: stdout and stderr */
+    struct rank_tee *tees;   /* two per rank: stdout and stderr */
     struct gang_standing standing;
     bool ending;
     int64_t say_ns;   /* when the standing is sent again */
     int64_t quick_ns; /* the end of polling every QUICK_MS */
 };
 
-struct gang_worker *gang_worker_create(const struct gang_settings *settings,
+struct gang_worker *gang_worker_create(const struct rank_settings *settings,
                                        struct runner **runners)
 {
     struct gang_worker *worker = calloc(1, sizeof *worker);
@@ -50,7 +50,7 @@ void gang_worker_destroy(struct gang_worker *worker)
     if (!worker)
         return;
     for (uint32_t i = 0; i < 2 * worker->settings->per_worker; i++)
-        gang_tee_close(&worker->tees[i]);
+        rank_tee_close(&worker->tees[i]);
     free(worker->tees);
     free(worker);
 }
@@ -60,16 +60,16 @@ void gang_worker_open(struct gang_worker *worker, struct onward *ow)
     worker->ow = ow;
 }
 
-static void begin(struct gang_worker *worker, const struct gang_order *first)
+static void begin(struct gang_worker *worker, const struct rank_order *first)
 {
     worker->standing = (struct gang_standing){.sequence = worker->standing.sequence,
                                               .generation = first->name.attempt};
     worker->ending = false;
     for (uint32_t i = 0; i < worker->settings->per_worker; i++) {
-        struct gang_order order = *first;
+        struct rank_order order = *first;
         order.name.id += i;
         order.local_rank += i;
-        gang_logs_follow(worker->settings, onward_run_directory(worker->ow), &order,
+        rank_logs_follow(worker->settings, onward_run_directory(worker->ow), &order,
                          &worker->tees[2 * i]);
         if (!runner_give(worker->runners[i], &order, 1))
             _exit(GONE_EXIT);
@@ -133,8 +133,8 @@ static void look(struct gang_worker *worker)
             if (results[k].news == RUNNER_RESULT)
                 take_result(worker, &results[k]);
         news |= count > 0;
-        gang_tee_look(&worker->tees[2 * i], count > 0);
-        gang_tee_look(&worker->tees[2 * i + 1], count > 0);
+        rank_tee_look(&worker->tees[2 * i], count > 0);
+        rank_tee_look(&worker->tees[2 * i + 1], count > 0);
     }
     if (news) {
         worker->say_ns = 0;
@@ -148,7 +148,7 @@ static void say(struct gang_worker *worker)
     if (clock_ns() < worker->say_ns)
         return;
     if (standing->running == 0)
-        standing->port = gang_free_port();
+        standing->port = rank_free_port();
     /* A failed send does no harm, because the message is repeated. */
     onward_send(worker->ow, 0, standing, sizeof *standing);
     worker->say_ns = clock_ns() + SAY_NS;

@@ -2,13 +2,14 @@
  * gang. */
 #include <stdio.h>
 
-#include "apps/farm/member.h"
+#include "apps/frame/member.h"
 #include "apps/gang/gang.h"
-#include "apps/gang/gang_command.h"
-#include "apps/gang/gang_options.h"
+#include "apps/gang/gang_kind.h"
+#include "fixed_ranks/command/rank_command.h"
+#include "fixed_ranks/command/rank_options.h"
 #include "store/rundir/rundir.h"
 
-enum { SUBTASKS = GANG_MAX_MEMBERS };
+enum { SUBTASKS = RANK_MAX_MEMBERS };
 
 static void gang_changed(void *context)
 {
@@ -30,7 +31,7 @@ static int work(struct member *member, struct onward *ow)
     return gang_work(member->worker, ow);
 }
 
-static int start(const struct gang_settings *settings, const struct onward_options *defaults,
+static int start(const struct rank_settings *settings, const struct onward_options *defaults,
                  struct runner **runners)
 {
     static const struct member_program program = {"onward-gang", &service, open_parts, work};
@@ -39,27 +40,28 @@ static int start(const struct gang_settings *settings, const struct onward_optio
                             settings};
     options.subtask_count = SUBTASKS; /* enough for any number of workers */
     options.step_count = RUNDIR_ENDLESS_STEPS;
-    options.program = "gang";
+    task_kind_add(&gang_kind);
+    options.program = gang_kind.name;
     int code = member_take_part(&program, &member, &options);
     gang_control_destroy(member.control);
     gang_worker_destroy(member.worker);
     return code;
 }
 
-static int start_runners(const struct gang_settings *settings, struct runner **runners,
+static int start_runners(const struct rank_settings *settings, struct runner **runners,
                          struct error *error)
 {
     for (uint32_t i = 0; i < settings->per_worker; i++) {
-        struct runner_settings runner = {.order_bytes = sizeof(struct gang_order),
+        struct runner_settings runner = {.order_bytes = sizeof(struct rank_order),
                                          .grace_s = settings->grace_s,
-                                         .background_s = settings->by_node ? GANG_BACKGROUND_S : 0,
-                                         .context = gang_command_create(settings),
-                                         .setup = gang_command_setup,
-                                         .prepare = gang_command_prepare};
+                                         .background_s = settings->by_node ? RANK_BACKGROUND_S : 0,
+                                         .context = rank_command_create(settings),
+                                         .setup = rank_command_setup,
+                                         .prepare = rank_command_prepare};
         if (!runner.context)
             return error_set(error, ONWARD_ERR_MEMORY, "no memory to start");
         int code = runner_start(&runner, &runners[i], error);
-        gang_command_destroy(runner.context);
+        rank_command_destroy(runner.context);
         if (code != ONWARD_OK)
             return code;
     }
@@ -68,8 +70,8 @@ static int start_runners(const struct gang_settings *settings, struct runner **r
 
 int main(int argc, char **argv)
 {
-    static struct runner *runners[GANG_MAX_PER_WORKER];
-    struct gang_settings settings = gang_options_parse(argc, argv);
+    static struct runner *runners[RANK_MAX_PER_WORKER];
+    struct rank_settings settings = rank_options_parse(argc, argv);
     struct onward_options options;
     struct error error = {0};
     onward_options_init(&options);

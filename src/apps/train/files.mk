@@ -1,5 +1,6 @@
 include src/apps/train/import/files.mk
 include src/apps/train/data/files.mk
+include src/apps/train/verbs/files.mk
 # onward-train: the built-in trainers; include/onward.h, and the result writer of src/store. All
 # but main() is a library, which the tests link. No contraction: every compiler makes the same bits.
 # clang would warn of loops left scalar where optimization is low, as under the sanitizers.
@@ -41,6 +42,7 @@ libtrain_la_SOURCES = \
 	src/apps/train/base/train_config.h \
 	src/apps/train/base/train_inputs.c \
 	src/apps/train/base/train_inputs.h \
+	src/apps/train/base/train_kind.h \
 	src/apps/train/base/train_size.c \
 	src/apps/train/base/train_size.h \
 	src/apps/train/mlp/evaluate.c \

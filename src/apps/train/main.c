@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "apps/train/base/train_inputs.h"
+#include "apps/train/base/train_kind.h"
 #include "apps/train/base/train_size.h"
 #include "apps/train/mlp/mlp.h"
 #include "apps/train/ridge/ridge.h"
@@ -177,7 +178,7 @@ static void set_options(const struct config *config, struct onward_options *opti
     options->step_count = config->steps;
     options->wants_finish = true;
     options->adapts = ONWARD_ADAPTS_YES;
-    options->program = "train";
+    options->program = train_kind.name;
 }
 
 /* Under a launcher the launcher reports; under plain mpirun the controller does. */
@@ -232,6 +233,7 @@ int main(int argc, char **argv)
     struct arguments arguments = {.config = NULL};
     struct dataset dataset;
     struct error error;
+    task_kind_add(&train_kind);
     argp_program_version_hook = print_version;
     argp_err_exit_status = 2;
     argp_parse(&parser, argc, argv, 0, NULL, &arguments);

@@ -106,8 +106,8 @@ void child_follow(struct child *child, pid_t pid)
 
 /* ---- starting ---- */
 
-/* exec resets the handlers by itself, and a call for each signal would slow a farm. But a pending
- * signal would run its handler before that, on the parent's memory. */
+/* exec resets the handlers by itself, and a call for each signal would slow many starts. But a
+ * pending signal would run its handler before that, on the parent's memory. */
 static void reset_signals(const struct child_plan *plan)
 {
     sigset_t blocked, pending;
@@ -198,7 +198,7 @@ __attribute__((noinline)) static void become(const struct child_plan *plan, cons
 }
 
 /* Returns the ID of the child, or -1 with errno set. *problem is the errno of a child that could
- * not execute the program, and otherwise 0. A farm's thousands of starts a second need vfork. */
+ * not execute the program, and otherwise 0. Thousands of starts a second need vfork. */
 static pid_t spawn(const struct child_plan *plan, const int *fds, volatile int *problem)
 {
     sigset_t all, before;

@@ -20,6 +20,7 @@
 #include "cli/doctor/rehearsal.h"
 #include "cli/options/launch_options.h"
 #include "cli/start/start.h"
+#include "cli/verbs/app.h"
 #include "cli/verbs/verb.h"
 #include "host/keeper/facts.h"
 #include "launch/batch/batch.h"
@@ -211,10 +212,15 @@ static void check_machine(struct doctor *doctor)
     bool has_loopback = if_nametoindex("lo") != 0;
     doctor_check(doctor, "interface", true, has_loopback, "bring up the loopback interface",
                  has_loopback ? "lo, for tasks on this host" : "there is no lo");
-    bool has_train =
-        find_own("onward-train", "ONWARD_TRAIN", path, sizeof path, &error) == ONWARD_OK;
-    doctor_check(doctor, "train", false, has_train, "build with BLAS to have onward train",
-                 "%.200s", has_train ? path : error.text);
+    for (const struct app *const *app = apps; *app; app++) {
+        const struct task_kind *kind = (*app)->kind;
+        if (!(*app)->advice_if_absent)
+            continue;
+        bool is_there =
+            find_own(kind->member, kind->member_variable, path, sizeof path, &error) == ONWARD_OK;
+        doctor_check(doctor, kind->name, false, is_there, (*app)->advice_if_absent, "%.200s",
+                     is_there ? path : error.text);
+    }
     check_network(doctor);
     check_interfaces(doctor);
     check_directory(doctor, "local", "/dev/shm", "mount a tmpfs on /dev/shm");

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "apps/farm/journal/journal.h"
 #include "base/doubt.h"
 #include "base/portable.h"
 #include "base/say.h"
@@ -92,25 +91,6 @@ static int conclude(const struct launch_options *options, const struct rundir *r
     say("the task is complete, but its result may be wrong, so the status is 1. " DOUBT_ACCEPTANCE
         " accepts that result");
     return 1;
-}
-
-static void count_settled(void *context, const struct journal_record *record)
-{
-    int64_t *settled = context;
-    *settled += record->kind == JOURNAL_DONE || record->kind == JOURNAL_FAILED ||
-                record->kind == JOURNAL_POISON;
-}
-
-/* The status of a farm that ended on a full disk is older than its journal. */
-static void correct_step(const struct rundir *rundir, const struct task_record *record,
-                         struct run_status *status)
-{
-    char path[PATH_MAX + 16];
-    int64_t settled = 0;
-    snprintf(path, sizeof path, "%s/journal", rundir_path(rundir));
-    if (journal_read(path, record->subtask_count, count_settled, &settled, NULL, NULL) == ONWARD_OK)
-        status->step = settled;
-    status->step_count = record->subtask_count;
 }
 
 /* Only the trainer's last line goes to standard output. With other programs the line would mix with
@@ -207,14 +187,13 @@ int ending_report(const struct launch_options *options, struct supervise_result 
     const char *task = record->task;
     char path[PATH_MAX + 16], text[(2 + 2 * SHOWN_UNSAVED) * PROGRESS_LINE_BYTES + PATH_MAX];
     const char *place = result_place(rundir, path, sizeof path);
-    bool is_farm = task_kind_of(record)->counts_commands;
     bool is_resumable = result->exit_code == EXIT_RESUMABLE || result->exit_code == EXIT_TOO_FEW;
     bool has_completed = result->exit_code == 0;
     result->exit_code = conclude(options, rundir, result->exit_code);
     if (result->program_status && task_kind_of(record)->has_mpirun_line)
         result->exit_code = result->program_status;
-    if (is_farm && strcmp(result->state, "complete") != 0)
-        correct_step(rundir, record, &result->status);
+    if (options->hooks.correct_step && strcmp(result->state, "complete") != 0)
+        options->hooks.correct_step(rundir, record, &result->status);
     if (options->json)
         return print_result_json(result, task, place);
     struct progress_end end = {.task = task,
@@ -222,7 +201,7 @@ int ending_report(const struct launch_options *options, struct supervise_result 
                                .text = progress_reason(result->text, result->told),
                                .step = result->status.step,
                                .step_count = result->status.step_count,
-                               .unit = is_farm ? "command" : "step",
+                               .unit = task_kind_of(record)->counts_commands ? "command" : "step",
                                .seconds = result->seconds,
                                .losses = result->status.losses,
                                .restarts = result->restarts,

@@ -12,8 +12,8 @@
 #include "base/say.h"
 #include "cli/base/json_output.h"
 #include "cli/start/script_start.h"
+#include "cli/verbs/app.h"
 #include "cli/verbs/checkpoint_verb.h"
-#include "launch/programs/find.h"
 #include "launch/programs/python_use.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/io/file.h"
@@ -166,21 +166,24 @@ bool ckpt_is_safetensors(const char *path)
     return ends_in(path, ".safetensors");
 }
 
-/* Exports a trainer's model through onward-predict, which knows the format. Without a given step,
- * it exports the model that `onward predict TASK' would use. */
-static int export_model(const struct ckpt_input *input, const char *run, const char *place,
-                        struct error *error)
+/* Returns the app that writes files with this name's ending, or NULL. */
+static const struct app *find_exporter(const char *place)
 {
-    char program[PATH_MAX], model[PATH_MAX], name[64] = ".";
+    const struct app *const *app = apps;
+    while (*app && !((*app)->export_ending && ends_in(place, (*app)->export_ending)))
+        app++;
+    return *app;
+}
+
+/* Without a given step, the app chooses the model. */
+static int export_model(const struct app *app, const struct ckpt_input *input, const char *run,
+                        const char *place, struct error *error)
+{
+    char model[PATH_MAX], name[64] = ".";
     if (input->step_count > 0)
         snprintf(name, sizeof name, "ckpt/step-%08" PRId64 ".h5", input->steps[0]);
     int code = file_join(model, sizeof model, run, name, error);
-    if (code == ONWARD_OK)
-        code = find_own("onward-predict", "ONWARD_PREDICT", program, sizeof program, error);
-    char *command[] = {program, (char *)"--onnx", (char *)place, model, NULL};
-    if (code == ONWARD_OK)
-        code = captured_run_own(command, export_limit_s, "the model could not be exported", error);
-    return code;
+    return code == ONWARD_OK ? app->export_model(model, place, export_limit_s, error) : code;
 }
 
 /* The script's own Python joins the ranks' pieces, which it reads from a plain copy beside `place`.
@@ -241,9 +244,10 @@ int ckpt_export(const struct ckpt_input *input, const struct rundir *rundir)
                          file_parent(folder, sizeof folder, input->output, NULL) == ONWARD_OK &&
                          mkdir(folder, 0755) == 0;
     int code = checkpoint_export_place(place, input->output, input->force, &error);
+    const struct app *app = code == ONWARD_OK ? find_exporter(place) : NULL;
     if (code == ONWARD_OK)
-        code = ends_in(place, ".onnx") ? export_model(input, run, place, &error)
-                                       : export_step(input, rundir, place, &step, &error);
+        code = app ? export_model(app, input, run, place, &error)
+                   : export_step(input, rundir, place, &step, &error);
     if (code != ONWARD_OK && is_folder_new)
         rmdir(folder);
     if (code != ONWARD_OK)

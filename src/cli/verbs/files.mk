@@ -1,5 +1,6 @@
 # src/cli/verbs: one file a verb.
 libcli_la_SOURCES += \
+	src/cli/verbs/app.h \
 	src/cli/verbs/checkpoint_change.c \
 	src/cli/verbs/checkpoint_verb.h \
 	src/cli/verbs/complete.c \
@@ -21,21 +22,16 @@ libcli_la_SOURCES += \
 	src/cli/verbs/verb_ask.c \
 	src/cli/verbs/verb_attach.c \
 	src/cli/verbs/verb_ckpt.c \
-	src/cli/verbs/verb_farm.c \
-	src/cli/verbs/verb_gang.c \
 	src/cli/verbs/verb_gc.c \
 	src/cli/verbs/verb_help.c \
-	src/cli/verbs/verb_import.c \
 	src/cli/verbs/verb_job_step.c \
 	src/cli/verbs/verb_join.c \
 	src/cli/verbs/verb_launchers.c \
 	src/cli/verbs/verb_lineup.c \
-	src/cli/verbs/verb_predict.c \
 	src/cli/verbs/verb_remove.c \
 	src/cli/verbs/verb_resume.c \
 	src/cli/verbs/verb_run.c \
 	src/cli/verbs/verb_stacks.c \
 	src/cli/verbs/verb_status.c \
 	src/cli/verbs/verb_submit.c \
-	src/cli/verbs/verb_train.c \
-	src/cli/verbs/verb_train.h
+	src/cli/verbs/verb_torchrun.c

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/say.h"
+#include "cli/verbs/app.h"
 #include "cli/verbs/verb.h"
 
 extern const struct verb verb_srun, verb_python, verb_exec, verb_hydra, verb_ibrun, verb_torchrun,
@@ -12,6 +13,10 @@ extern const struct verb verb_srun, verb_python, verb_exec, verb_hydra, verb_ibr
     verb_resume, verb_submit, verb_join, verb_status, verb_attach, verb_top, verb_stacks,
     verb_report, verb_stop, verb_checkpoint, verb_scale, verb_drain, verb_undrain, verb_drill,
     verb_ckpt, verb_remove, verb_gc, verb_import, verb_predict, verb_doctor;
+
+extern const struct app app_train, app_farm, app_gang;
+
+const struct app *const apps[] = {&app_train, &app_farm, &app_gang, NULL};
 
 #define HEADING(text) (&(const struct verb){.summary = (text)})
 
@@ -36,6 +41,8 @@ static const struct verb *const verbs[] = {
 
 int main(int argc, char **argv)
 {
+    for (const struct app *const *app = apps; *app; app++)
+        task_kind_add((*app)->kind);
     if (argc < 2) {
         say("expected a verb, such as srun, run or status; `onward --help' lists them");
         return EXIT_USAGE;

@@ -12,8 +12,8 @@
 #include "base/say.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
-#include "cli/gang/torchrun_script.h"
 #include "cli/options/launch_options.h"
+#include "cli/torchrun/torchrun_script.h"
 #include "cli/verbs/verb.h"
 #include "launch/programs/python_use.h"
 

@@ -12,14 +12,12 @@
 #include "base/say.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
-#include "cli/farm/farm_conclude.h"
-#include "cli/gang/gang_conclude.h"
 #include "cli/options/launch_options.h"
 #include "cli/start/start.h"
+#include "cli/verbs/app.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
-#include "cli/verbs/verb_train.h"
 #include "host/keeper/succession.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/rundir/rundir_completion.h"
@@ -148,17 +146,10 @@ static bool has_file(const char *base, const char *task, const char *name)
     return access(path, F_OK) == 0;
 }
 
-/* Checks the training data before anything starts. A task that has its result needs no data. */
-static int check_training(struct resume_input *input, const char *base,
-                          const struct task_record *record)
+static bool is_done(const struct resume_input *input, const char *base, const char *task)
 {
-    if (!task_kind_of(record)->trains_model)
-        return 0;
-    bool has_result =
-        has_file(base, record->task, "complete.json") && has_file(base, record->task, "result.h5");
-    return train_check(record->config,
-                       has_result && input->launch.step_count < 0 && input->from_step < 0,
-                       &input->launch);
+    return has_file(base, task, "complete.json") && has_file(base, task, "result.h5") &&
+           input->launch.step_count < 0 && input->from_step < 0;
 }
 
 static int resume_recorded(struct resume_input *input, const char *base,
@@ -185,17 +176,16 @@ static int resume_recorded(struct resume_input *input, const char *base,
     }
     snprintf(run, sizeof run, "%s/%s", base, record->task);
     launch_options_resume(options, &again, run, getenv(SUCCESSOR_VARIABLE) != NULL);
-    int failed = check_training(input, base, record);
+    const struct app *app = app_named(kind->name);
+    int failed =
+        app && app->check ? app->check(record, is_done(input, base, record->task), options) : 0;
     if (failed)
         return failed;
     struct error error;
     if (input->from_step >= 0 &&
         rewind_task(base, record->task, input->from_step, &error) != ONWARD_OK)
         return say_error(&error);
-    if (kind->counts_commands)
-        return farm_start(options, &again, true);
-    int exit_code = start_task(options, &again, true);
-    return kind->counts_seconds ? gang_conclude(options, &again, exit_code) : exit_code;
+    return app && app->resume ? app->resume(options, &again) : start_task(options, &again, true);
 }
 
 static int resume_main(int argc, char **argv)

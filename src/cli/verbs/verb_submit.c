@@ -17,6 +17,7 @@
 #include "base/say.h"
 #include "cli/base/options.h"
 #include "cli/options/launch_options.h"
+#include "cli/verbs/app.h"
 #include "cli/verbs/join_check.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/task_options.h"
@@ -29,9 +30,8 @@ enum { MAX_SUBMIT_WORDS = 8 };
 
 static const double submit_limit_s = 60;
 static const char *const launching[] = {
-    "train",      "run",       "farm",          "gang",    "resume", "torchrun",
-    "accelerate", "deepspeed", "mpirun",        "mpiexec", "srun",   "python",
-    "python3",    "exec",      "mpiexec.hydra", "ibrun",   NULL};
+    "run",  "resume", "torchrun", "accelerate", "deepspeed",     "mpirun", "mpiexec",
+    "srun", "python", "python3",  "exec",       "mpiexec.hydra", "ibrun",  NULL};
 static const char *const as_mpirun[] = {"run", "mpirun", "mpiexec", NULL};
 
 struct submit_input {
@@ -100,7 +100,8 @@ static void read_growth(struct submit_input *input)
 {
     static const char *const of_whole_job[] = {
         "-n", "--ntasks=", "-G", "--gpus=", "-w", "--nodelist", "-a", "--array", NULL};
-    if (input->join.task || !input->system->growing || !strcmp(input->words[0], "farm"))
+    if (input->join.task || !input->system->growing ||
+        task_kind_named(input->words[0])->counts_commands)
         options_refuse("submit: --grow: expected Slurm, and a verb other than farm behind --");
     for (int i = 0; i < input->option_count; i++) {
         const char *option = input->options[i];
@@ -141,7 +142,7 @@ static void read_input(int argc, char **argv, struct submit_input *input)
     if (!input->join.task && input->word_count < 1)
         options_refuse("submit: expected -- and what to run, as in `onward submit -N 4 -- train "
                        "mnist.yaml'");
-    if (!input->join.task && !is_one_of(input->words[0], launching))
+    if (!input->join.task && !is_one_of(input->words[0], launching) && !app_named(input->words[0]))
         options_refuse(
             "submit: %s: expected torchrun, mpirun, train, run, farm, gang or resume behind --",
             input->words[0]);
@@ -200,7 +201,7 @@ static void write_options(FILE *script, const struct submit_input *input)
 static const char *find_subject(const struct submit_input *input)
 {
     const char *verb = input->words[0], *last = verb;
-    for (int i = 1; i < input->word_count && strcmp(verb, "farm") != 0; i++) {
+    for (int i = 1; i < input->word_count && !task_kind_named(verb)->counts_commands; i++) {
         const char *word = input->words[i];
         if (!strcmp(word, "--") && i + 1 < input->word_count)
             return input->words[i + 1];

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "apps/gang/gang_streams.h"
 #include "base/clock.h"
+#include "fixed_ranks/command/rank_streams.h"
 #include "launch/detect/stacks.h"
 #include "launch/follow/event.h"
 #include "launch/follow/output.h"
@@ -59,7 +59,7 @@ static void show_warning(void *context, const char *text, enum message_use use)
         display_warning(&viewer->display, text);
 }
 
-/* Undoes the escapes of gang_streams.h. An escape may be split between two calls. */
+/* Undoes the escapes of rank_streams.h. An escape may be split between two calls. */
 static void show_ranks(struct task_viewer *viewer, int fd, const char *text, size_t bytes)
 {
     bool *is_escaped = &viewer->is_escaped[fd == STDOUT_FILENO];
@@ -67,7 +67,7 @@ static void show_ranks(struct task_viewer *viewer, int fd, const char *text, siz
     for (const char *end = text + bytes; text < end;) {
         const char *from = text + (*is_escaped && *text == '\n');
         text += *is_escaped;
-        const char *escape = memchr(text, GANG_ESCAPE, (size_t)(end - text));
+        const char *escape = memchr(text, RANK_ESCAPE, (size_t)(end - text));
         display_bytes(&viewer->display, fd, from, (size_t)((escape ? escape : end) - from));
         *is_escaped = escape != NULL;
         text = escape ? escape + 1 : end;

@@ -11,10 +11,10 @@ struct task_viewer {
     struct display display;
     struct progress_events events;
     struct rank_story story; /* takes the place of `events` if it has a `tell` */
-    bool has_ranks;          /* The output comes through gang_tee.c. */
+    bool has_ranks;          /* The output comes through rank_tee.c. */
     bool counts_seconds;     /* The task has no steps, as a gang. */
     bool keeps_stdout; /* Standard output is for JSON, so a gang's output goes to standard error. */
-    bool is_escaped[2]; /* for standard error and output: the last byte was GANG_ESCAPE */
+    bool is_escaped[2]; /* for standard error and output: the last byte was RANK_ESCAPE */
     /* A verb may show more in each turn. */
     void (*look)(void *context, struct display *display);
     void *look_context;

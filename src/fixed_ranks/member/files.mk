@@ -1,7 +1,7 @@
 # onward-torchrun: the member that saves the states of fixed ranks.
 libexec_PROGRAMS += onward-torchrun
 onward_torchrun_CPPFLAGS = -D_GNU_SOURCE $(libruntime_la_CPPFLAGS)
-onward_torchrun_LDADD = libgang.la $(onward_parts) $(MPI_LIBS)
+onward_torchrun_LDADD = librankcommand.la $(onward_parts) $(MPI_LIBS)
 onward_torchrun_SOURCES = \
 	src/fixed_ranks/member/failure.c \
 	src/fixed_ranks/member/failure.h \

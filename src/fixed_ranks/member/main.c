@@ -1,8 +1,8 @@
 /* main.c - onward-torchrun: one member of a task with fixed ranks. It runs the script of one rank
  * (doc/developers/scripts.md), or serves its host's ranks of a job step (job-steps.md there). */
-#include "apps/gang/gang_options.h"
 #include "base/descriptors.h"
 #include "base/say.h"
+#include "fixed_ranks/command/rank_options.h"
 #include "fixed_ranks/member/member.h"
 #include "runtime/rounds.h"
 #include "runtime/state/host_room.h"
@@ -40,7 +40,7 @@ static int take_part(struct onward_options *options, struct rank_processes *proc
 
 int main(int argc, char **argv)
 {
-    struct gang_settings settings = gang_options_parse(argc, argv);
+    struct rank_settings settings = rank_options_parse(argc, argv);
     struct onward_options options;
     struct rank_processes processes;
     struct served_ranks served = {0};

@@ -21,9 +21,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "apps/gang/gang_address.h"
 #include "base/doubt.h"
 #include "base/message.h"
+#include "fixed_ranks/command/rank_address.h"
 #include "fixed_ranks/member/failure.h"
 #include "fixed_ranks/member/news.h"
 #include "fixed_ranks/member/placement.h"
@@ -722,12 +722,12 @@ static bool admit_ranks(struct member *member)
     return true;
 }
 
-static bool start(struct member *member, struct gang_order *order)
+static bool start(struct member *member, struct rank_order *order)
 {
     struct onward *ow = member->ow;
     struct snapshot *snapshot = &member->snapshot;
-    const struct gang_settings *settings = member->processes->settings;
-    int64_t port = ow->role.rank > 0 ? 0 : settings->port ? settings->port : gang_free_port();
+    const struct rank_settings *settings = member->processes->settings;
+    int64_t port = ow->role.rank > 0 ? 0 : settings->port ? settings->port : rank_free_port();
     member->has_restored = epoch_action(ow)->source != SOURCE_FRESH;
     if (!failure_check(member, snapshot_open(snapshot, ow)) ||
         !failure_check(member, room_open(&member->room, ow, &ow->error)) ||
@@ -749,7 +749,7 @@ static bool start(struct member *member, struct gang_order *order)
 void member_work(struct onward *ow, struct rank_processes *processes, struct retries retries)
 {
     static struct member member;
-    struct gang_order order;
+    struct rank_order order;
     struct onward_role role;
     member = (struct member){.ow = ow,
                              .processes = processes,

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "apps/gang/gang_address.h"
+#include "fixed_ranks/command/rank_address.h"
 #include "store/rundir/script_record.h"
 
 /* The seats are in the order of mpirun, which fills one host after the other. */
@@ -23,12 +23,12 @@ static bool has_whole_nodes(const struct seats *seats, uint32_t per_node)
     return true;
 }
 
-bool placement_find(const struct onward *ow, const struct gang_settings *settings,
-                    struct gang_order *order)
+bool placement_find(const struct onward *ow, const struct rank_settings *settings,
+                    struct rank_order *order)
 {
     uint32_t rank = (uint32_t)ow->role.rank, ranks = (uint32_t)ow->role.size;
     uint32_t per_node = settings->per_worker;
-    *order = (struct gang_order){
+    *order = (struct rank_order){
         .name = {rank, (uint32_t)ow->run.incarnation},
         .world_size = ranks,
         .local_rank = rank % per_node,
@@ -37,7 +37,7 @@ bool placement_find(const struct onward *ow, const struct gang_settings *setting
         .group_world_size = ranks / per_node,
         .restarts = (uint32_t)(ow->run.incarnation - 1 - script_record_own_restarts(ow->run.path)),
         .max_restarts = settings->max_restarts};
-    gang_find_address(seats_of_rank(&ow->seats, 0)->host, ranks == per_node, order->address);
+    rank_find_address(seats_of_rank(&ow->seats, 0)->host, ranks == per_node, order->address);
     if (settings->address)
         snprintf(order->address, sizeof order->address, "%s", settings->address);
     return has_whole_nodes(&ow->seats, per_node);

@@ -2,12 +2,12 @@
 #ifndef FIXED_RANKS_PLACEMENT_H
 #define FIXED_RANKS_PLACEMENT_H
 
-#include "apps/gang/gang.h"
+#include "fixed_ranks/command/rank_settings.h"
 #include "runtime/member/handle.h"
 
 /* Fills in all of the order but the port. Returns false unless each host has exactly the ranks of
  * one node: with more, two ranks would share a GPU. All members get the same result. */
-bool placement_find(const struct onward *ow, const struct gang_settings *settings,
-                    struct gang_order *order);
+bool placement_find(const struct onward *ow, const struct rank_settings *settings,
+                    struct rank_order *order);
 
 #endif

@@ -12,17 +12,17 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "apps/gang/gang_logs.h"
 #include "base/clock.h"
 #include "base/sandbox.h"
+#include "fixed_ranks/command/rank_logs.h"
 #include "fixed_ranks/member/protocol.h"
 
 enum { KILL_S = 3, LOOK_NS = 20000000, ENTRY_WORDS = 3, MOST_VARIABLES = 16384 };
 
-/* The runner's context: the gang's command, with onward's entry before the script. */
+/* The runner's context: the rank's command, with onward's entry before the script. */
 struct launch_context {
-    const struct gang_settings *settings;
-    struct gang_command *command;
+    const struct rank_settings *settings;
+    struct rank_command *command;
     char *entry, *files_library; /* entry NULL: the command is no script of Python */
     char address[WIRE_ADDRESS_BYTES];
     char **arguments;
@@ -38,7 +38,7 @@ static size_t count_words(char *const *words)
 
 static void take_setup(void *context, const void *run, size_t size)
 {
-    gang_command_setup(((struct launch_context *)context)->command, run, size);
+    rank_command_setup(((struct launch_context *)context)->command, run, size);
 }
 
 /* Replaces the variable that `text` names. A text without a value removes it. */
@@ -55,11 +55,11 @@ static void put_variable(char **list, char *text)
 /* The runner prepares one command in its life, so nothing is freed. The entry gives the script the
  * user's values of LD_PRELOAD and PYTHONHASHSEED back. A fixed PYTHONHASHSEED makes sets of strings
  * keep their order in a new start. */
-static char **list_variables(const struct launch_context *context, const struct gang_order *order,
+static char **list_variables(const struct launch_context *context, const struct rank_order *order,
                              char *const *given)
 {
-    static char *list[MOST_VARIABLES + GANG_MAX_VARIABLES + 8],
-        filled[GANG_MAX_VARIABLES][RUNNER_PATH_BYTES];
+    static char *list[MOST_VARIABLES + RANK_MAX_VARIABLES + 8],
+        filled[RANK_MAX_VARIABLES][RUNNER_PATH_BYTES];
     static char preload[2 * RUNNER_PATH_BYTES], seed[] = "PYTHONHASHSEED=20261";
     static char sandbox[2 * RUNNER_PATH_BYTES];
     const char *users = getenv("LD_PRELOAD");
@@ -67,7 +67,7 @@ static char **list_variables(const struct launch_context *context, const struct 
         return NULL;
     memcpy(list, given, count_words(given) * sizeof *list);
     for (size_t i = 0; context->settings->variables[i]; i++) {
-        gang_fill_names(context->settings, order, context->settings->variables[i], true, filled[i],
+        rank_fill_names(context->settings, order, context->settings->variables[i], true, filled[i],
                         sizeof filled[i]);
         put_variable(list, filled[i]);
     }
@@ -90,7 +90,7 @@ static int prepare(void *launch_context, const void *order, struct runner_launch
 {
     static char run[RUNNER_PATH_BYTES];
     struct launch_context *context = launch_context;
-    int code = gang_command_prepare(context->command, order, launch, error);
+    int code = rank_command_prepare(context->command, order, launch, error);
     if (code == ONWARD_OK &&
         !(launch->environment = list_variables(context, order, launch->environment)))
         code = error_set(error, ONWARD_ERR_LIMIT, "the environment: expected at most %d variables",
@@ -111,7 +111,7 @@ static int prepare(void *launch_context, const void *order, struct runner_launch
     return ONWARD_OK;
 }
 
-int rank_processes_open(struct rank_processes *all, const struct gang_settings *settings,
+int rank_processes_open(struct rank_processes *all, const struct rank_settings *settings,
                         struct error *error)
 {
     *all = (struct rank_processes){
@@ -121,12 +121,12 @@ int rank_processes_open(struct rank_processes *all, const struct gang_settings *
     if ((all->is_of_step = step_rank_open(&all->step)))
         return ONWARD_OK;
     struct launch_context context = {.settings = settings,
-                                     .command = gang_command_create(settings),
+                                     .command = rank_command_create(settings),
                                      .entry = getenv(SCRIPT_ENTRY_VARIABLE),
                                      .files_library = getenv(SCRIPT_FILES_VARIABLE)};
-    struct runner_settings runner = {.order_bytes = sizeof(struct gang_order),
+    struct runner_settings runner = {.order_bytes = sizeof(struct rank_order),
                                      .grace_s = settings->grace_s,
-                                     .background_s = GANG_BACKGROUND_S,
+                                     .background_s = RANK_BACKGROUND_S,
                                      .context = &context,
                                      .setup = take_setup,
                                      .prepare = prepare};
@@ -137,7 +137,7 @@ int rank_processes_open(struct rank_processes *all, const struct gang_settings *
     snprintf(context.address, sizeof context.address, "onward-rank/%ld/%lld", (long)getpid(),
              (long long)clock_ns());
     int code = runner_start(&runner, &all->runner, error);
-    gang_command_destroy(context.command);
+    rank_command_destroy(context.command);
     if (code == ONWARD_OK && (all->list[0].listener = wire_listen(context.address)) < 0)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "the socket for the script");
     return code;
@@ -160,11 +160,11 @@ static int listen_for_ranks(struct rank_processes *all, struct error *error)
 }
 
 int rank_processes_begin(struct rank_processes *all, const char *run,
-                         const struct gang_order *order, struct error *error)
+                         const struct rank_order *order, struct error *error)
 {
     if (all->is_of_step)
         return listen_for_ranks(all, error);
-    gang_logs_follow(all->settings, run, order, all->tees);
+    rank_logs_follow(all->settings, run, order, all->tees);
     all->has_begun =
         runner_setup(all->runner, run, strlen(run)) && runner_give(all->runner, order, 1);
     return all->has_begun
@@ -243,7 +243,7 @@ void rank_processes_wait(struct rank_processes *all, int64_t limit_ns, bool want
         process->is_readable = fds[i].revents || process->has_ended;
     }
     for (int i = 0; wants_message && i < 2; i++)
-        gang_tee_look(&all->tees[i], all->list[0].has_ended);
+        rank_tee_look(&all->tees[i], all->list[0].has_ended);
 }
 
 bool rank_process_receive(struct rank_processes *all, struct rank_process *process,
@@ -329,8 +329,8 @@ void rank_processes_close(struct rank_processes *all)
     all->runner = NULL;
     step_rank_close(&all->step);
     for (int i = 0; i < 2; i++) {
-        gang_tee_look(&all->tees[i], true);
-        gang_tee_close(&all->tees[i]);
+        rank_tee_look(&all->tees[i], true);
+        rank_tee_close(&all->tees[i]);
     }
     wire_close(&all->hang_ups);
     for (struct rank_process *each = all->list; each < all->list + JOB_STEP_MAX_MEMBER_RANKS;

@@ -5,9 +5,9 @@
 #ifndef FIXED_RANKS_RANK_PROCESS_H
 #define FIXED_RANKS_RANK_PROCESS_H
 
-#include "apps/gang/gang_command.h"
-#include "apps/gang/gang_tee.h"
 #include "base/job_step.h"
+#include "fixed_ranks/command/rank_command.h"
+#include "fixed_ranks/command/rank_tee.h"
 #include "fixed_ranks/member/step_counter.h"
 #include "fixed_ranks/member/step_rank.h"
 #include "host/programs/wire.h"
@@ -24,23 +24,23 @@ struct rank_process {
 };
 
 struct rank_processes {
-    const struct gang_settings *settings;
+    const struct rank_settings *settings;
     struct runner *runner;
     bool is_of_step; /* There is no runner then. */
     bool has_begun;
     struct step_rank step;
-    struct gang_tee tees[2];
+    struct rank_tee tees[2];
     int hang_ups; /* an epoll that lists the sockets in the order in which the ranks close them */
     uint32_t count, end_count;
     struct rank_process list[JOB_STEP_MAX_MEMBER_RANKS];
 };
 
 /* Forks the runner. Call this before MPI starts. */
-int rank_processes_open(struct rank_processes *all, const struct gang_settings *settings,
+int rank_processes_open(struct rank_processes *all, const struct rank_settings *settings,
                         struct error *error);
 struct rank_process *rank_processes_add(struct rank_processes *all, int32_t rank);
 int rank_processes_begin(struct rank_processes *all, const char *run,
-                         const struct gang_order *order, struct error *error);
+                         const struct rank_order *order, struct error *error);
 /* Waits at most limit_ns, and with wants_message only until a heeded rank speaks. Then shows new
  * output, and notes connections and ends. */
 void rank_processes_wait(struct rank_processes *all, int64_t limit_ns, bool wants_message);

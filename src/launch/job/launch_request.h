@@ -19,7 +19,7 @@ struct launch_hosts {
 struct launch_inputs {
     const char *if_changed; /* a rule of inputs_parse_rule */
     const char *lines;      /* a trainer's inputs, for inputs_add_lines */
-    const char *commands;   /* a farm's first commands, for inputs_add_mentioned */
+    const char *commands;   /* a task's first commands, for inputs_add_mentioned */
 };
 
 /* A verb adds its own actions through these hooks. Each may be NULL. */
@@ -34,6 +34,9 @@ struct launch_hooks {
      * replaces exit_code. */
     int (*conclude)(void *context, int exit_code);
     void *conclude_context;
+    /* The launcher calls this for the last line of a task that has not completed. */
+    void (*correct_step)(const struct rundir *rundir, const struct task_record *record,
+                         struct run_status *status);
 };
 
 /* The field of an option that was not given is -1 if 0 is a valid value, and else 0 or NULL. */
@@ -53,7 +56,7 @@ struct launch_options {
      * of earlier releases do not: their job scripts may read the exit status 75. */
     bool requeues_by_default;
     char *const *plain_command; /* A verb sets this if the command can run without onward. */
-    bool only_failed;           /* resume: commands of a farm that failed run again */
+    bool only_failed;           /* resume: commands that failed run again */
 };
 
 #endif

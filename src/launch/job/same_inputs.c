@@ -37,7 +37,7 @@ static void add_libraries(void *inputs, const char *word, const char *path, cons
         library_visit(path, add_library, inputs);
 }
 
-/* A farm's arguments are options of onward-farm. A gang's are, too, up to the first "--". */
+/* If a member starts the commands, the arguments up to the first "--" are its options. */
 static void add_command(struct inputs *inputs, const struct task_record *record)
 {
     char path[PATH_MAX];
@@ -185,7 +185,7 @@ void same_inputs_judge_line(const struct launch_options *options, const struct t
     task_record_clear(&stored);
 }
 
-/* A farm compares its commands itself, when it puts them into the run directory. */
+/* A verb with a list of commands compares them itself, when it puts them into the run directory. */
 static bool has_other_commands(const struct launch_hooks *hooks, const struct rundir *rundir)
 {
     struct error error;

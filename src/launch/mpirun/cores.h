@@ -11,7 +11,7 @@
 
 /* What holds if the line has no placement. */
 enum cores_habit {
-    CORES_UNBOUND, /* commands of a farm or a gang, as under GNU parallel and torchrun */
+    CORES_UNBOUND, /* commands that members start, as under GNU parallel and torchrun */
     CORES_FIXED,   /* trainings: their bits depend on the number of threads, which never changes.
                     * They are bound only if OpenMP would otherwise put all on the same core. */
     CORES_AS_MPIRUN

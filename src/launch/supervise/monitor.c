@@ -302,7 +302,7 @@ static void look_at_disk(struct monitor *monitor)
     }
 }
 
-static bool has_ended_farm(const struct monitor *monitor)
+static bool has_given_up_commands(const struct monitor *monitor)
 {
     return monitor->task->settings->has_commands &&
            mpirun_exited_with(monitor->mpirun, EXIT_RESUMABLE);
@@ -321,7 +321,7 @@ static int find_exit_status(const struct exits *exits)
 
 int monitor_find_unrecorded_end(const struct monitor *monitor, char *text, size_t text_bytes)
 {
-    if (has_ended_farm(monitor)) {
+    if (has_given_up_commands(monitor)) {
         snprintf(text, text_bytes, "no room came in the run directory");
         return EXIT_RESUMABLE;
     }

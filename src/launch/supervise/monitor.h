@@ -100,7 +100,7 @@ int64_t monitor_newest_step(const struct monitor *monitor);
 
 /* Derives the task's end from the members' reports, when mpirun has exited and the run directory
  * had no room for the record. Returns the exit status and fills text, or returns -1 if the members
- * did not end cleanly. A farm's controller ends the farm if no room appears for its commands'
+ * did not end cleanly. A controller of commands ends the task if no room appears for their
  * output; mpirun's status shows that case. */
 int monitor_find_unrecorded_end(const struct monitor *monitor, char *text, size_t text_bytes);
 

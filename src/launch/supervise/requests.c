@@ -175,7 +175,7 @@ void requests_answer_while_waiting(struct requests *requests)
 }
 
 /* Remembers an accepted checkpoint request, so that it is repeated after a restart if no commit
- * has met it. A task whose steps count seconds, such as a gang, is exempt. */
+ * has met it. A task whose steps count seconds is exempt. */
 static void note_checkpoint(struct requests *requests, const json_t *event)
 {
     bool is_endless = requests->task->watch.status.step_count >= RUNDIR_ENDLESS_STEPS;

@@ -26,7 +26,7 @@ void supervise_defaults(struct supervise_settings *settings)
     settings->settle_s = 10;
 }
 
-/* The workers of farms, gangs and recipes only watch commands, and know no steps of theirs. */
+/* Workers that only watch commands, as under a recipe, know no steps of theirs. */
 static double find_idle_limit_s(const struct supervise_settings *settings)
 {
     const char *text = getenv("ONWARD_IDLE_LIMIT_S");
@@ -67,7 +67,7 @@ static void open_supervisor(struct supervision *s)
         .by_batch = batch_reaches(s->task.places->agent),
         .grows = settings->job.nodes.most > 0,
         .has_lease = s->leadership.lease.term > 0,
-        /* A gang's ranks all start again after any loss. */
+        /* If the members start the ranks, then any loss restarts all of those. */
         .outlives_hosts =
             command_outlives_hosts(&settings->allotment->command) && !settings->waits_for_members};
     supervisor_init(&s->task.supervisor, &policy, now_s);

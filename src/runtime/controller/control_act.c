@@ -65,13 +65,13 @@ static void note(struct onward *ow, const struct controller_action *action)
         if (control_needs_unlisted_host(ow, action->step))
             return; /* the task ends instead */
         if (ow->options.service && ow->options.step_count >= RUNDIR_ENDLESS_STEPS)
-            return; /* the steps of a gang are seconds, and its script has the state */
+            return; /* such steps are seconds, and the commands have the state */
         if (control_went_back(ow))
             return; /* the workers have logged the reason */
         tell_steps_lost(ow, action);
         return;
     case NOTE_SPARE_WORKERS:
-        if (ow->options.service) /* a farm may well have fewer commands than workers */
+        if (ow->options.service) /* a service may well have fewer subtasks than workers */
             return;
         control_tell(ow, MESSAGE(SPARE_MEMBERS, "%u", action->count));
         return;

@@ -221,7 +221,7 @@ static int create_named(struct onward *ow)
     return ONWARD_OK;
 }
 
-/* onward-farm and onward-gang have found their files by the plain name already. */
+/* Members that start commands have found their files by the plain name already. */
 int control_create(struct onward *ow)
 {
     struct unnamed_task task = {ow->options.directory, collect, ow, true, "task", -1};

@@ -159,7 +159,7 @@ void control_report_epoch(struct onward *ow, double stall_s)
         story->cause, "stall_s", stall_s, "steps_lost", (json_int_t)opened->steps_lost,
         "resume_step", (json_int_t)opened->step, "source", control_source_name(opened->source));
     if (ow->options.service && ow->options.step_count >= RUNDIR_ENDLESS_STEPS)
-        json_object_del(extra, "steps_lost"); /* only the script of a gang knows them */
+        json_object_del(extra, "steps_lost"); /* only the commands know them */
     else if (is_least)
         json_object_set_new(extra, "at_least", json_true());
     if (story->is_of_copies)

@@ -98,7 +98,7 @@ static int end_code(const struct onward *ow)
 }
 
 /* Returns the time limit for leaving. It includes ONWARD_GRACE_S, because a member may first wait
- * for its processes outside MPI, such as the ranks of a gang. */
+ * for its processes outside MPI, such as the ranks of a script. */
 static double leave_limit_s(void)
 {
     const char *grace = getenv("ONWARD_GRACE_S");

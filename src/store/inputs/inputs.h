@@ -13,7 +13,7 @@
 enum inputs_rule { INPUTS_REFUSE, INPUTS_AFRESH, INPUTS_GO_ON };
 #define INPUTS_RULE_VARIABLE "ONWARD_IF_CHANGED"
 #define INPUTS_RULES "refuse, afresh or go-on"
-/* Without a launcher, onward-train hands its lines for inputs_add_lines to the library in this. */
+/* Without a launcher, a trainer hands its lines for inputs_add_lines to the library in this. */
 #define INPUTS_LINES_VARIABLE "ONWARD_INPUTS"
 
 bool inputs_parse_rule(const char *text, enum inputs_rule *rule);

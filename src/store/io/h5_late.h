@@ -1,8 +1,9 @@
 /* h5_late.h - loads HDF5 when the first of its functions is called.
  *
- * HDF5 brings forty other libraries, which take 10 ms per process to load. Most commands, and the
- * members of a farm, have no use for HDF5. So each name below stands for a look-up in the library.
- * A name that is missing here links a program to HDF5 again, which scripts/check-exports finds. */
+ * HDF5 brings forty other libraries, which take 10 ms per process to load. Most verbs, and the
+ * members that only run commands, have no use for HDF5. So each name below stands for a look-up in
+ * the library. A name that is missing here links a program to HDF5 again, which
+ * scripts/check-exports finds. */
 #ifndef STORE_H5_LATE_H
 #define STORE_H5_LATE_H
 

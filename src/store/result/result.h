@@ -1,7 +1,7 @@
 /* result.h - writing result.h5: the outcome of a task, for people and other programs.
  *
  * A result is built in memory and put in place at once by result_save: a reader sees the old file
- * or the new one. The writer is general (arrays, tables, attributes); what `mlp` puts there:
+ * or the new one. The writer is general (arrays, tables, attributes); what a network puts there:
  *
  *   attributes of the file
  *     format_version int64      1

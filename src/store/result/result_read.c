@@ -29,7 +29,8 @@ int stored_result_open(const char *path, struct stored_result **result, struct e
         return ONWARD_OK;
     }
     stored_result_close(opened);
-    return error_set(error, ONWARD_ERR_INPUT, "%s: expected a result.h5 of onward train", path);
+    return error_set(error, ONWARD_ERR_INPUT, "%s: expected the result.h5 of a trained model",
+                     path);
 }
 
 void stored_result_close(struct stored_result *result)

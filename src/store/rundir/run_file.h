@@ -1,4 +1,4 @@
-/* run_file.h - JSON files of a run directory, such as those that farms, gangs and batch systems
+/* run_file.h - JSON files of a run directory, such as those that apps and batch systems
  * add. `run` is the path of that directory. These files are not fenced. */
 #ifndef STORE_RUN_FILE_H
 #define STORE_RUN_FILE_H

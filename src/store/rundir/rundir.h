@@ -143,8 +143,8 @@ void task_record_clear(struct task_record *record);
 /* Returns where struct task_record holds this key of task.yaml, or NULL for an unknown key. */
 const struct record_field *task_record_field(const char *key);
 const struct task_kind *task_kind_of(const struct task_record *record);
-/* Returns an option's value from the arguments of such a task, or of a farm. The result is "" for
- * an option without a value, and NULL for an absent option. */
+/* Returns an option's value from the arguments of a task whose member starts commands. The result
+ * is "" for an option without a value, and NULL for an absent option. */
 const char *task_record_option(const struct task_record *record, const char *name);
 
 /* USER,...: the names or numbers of the colleagues whose tasks and requests onward acts on. */

@@ -16,10 +16,13 @@ struct task_kind {
     bool has_ranks;       /* One such command runs once for each rank. */
     bool saves_ranks;     /* The member keeps the state of those ranks. */
     bool counts_seconds;  /* A step is a second, and the ranks' exit statuses decide the end. */
-    bool counts_commands; /* A step is a command of a farm, whose output the launcher prints. */
+    bool counts_commands; /* A step is a command, whose output the launcher prints. */
     bool has_user_program; /* One program of the user has the standard streams, and writes files. */
     bool trains_model;     /* A config describes the task, and result.h5 has a model. */
 };
+
+/* Makes an app's kind known to this process. A program calls this before it reads any task. */
+void task_kind_add(const struct task_kind *kind);
 
 /* Never returns NULL. A start by hand, and a name that this release does not know, can do nothing.
  */

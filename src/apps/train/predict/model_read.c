@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "apps/train/base/dataset.h"
+#include "apps/train/base/train_kind.h"
 #include "apps/train/predict/model.h"
 #include "onward.h"
 #include "store/checkpoint/checkpoint.h"
@@ -237,7 +238,7 @@ static int load_task(struct model *model, const char *run, struct error *error)
     if (code != ONWARD_OK)
         return code;
     code = rundir_read_task(rundir, &record, error);
-    if (code == ONWARD_OK && !task_kind_of(&record)->trains_model)
+    if (code == ONWARD_OK && strcmp(record.program, train_kind.name) != 0)
         code = error_set(error, ONWARD_ERR_INPUT, "%s: expected a task of onward train", run);
     if (code == ONWARD_OK)
         code = config_load(record.config, &model->config, error);
