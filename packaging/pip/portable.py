@@ -32,10 +32,9 @@ static void refuse(const char *name)
 }
 """
 # MPI_T_init_thread registers every component, also one that is turned off. One then asks for a version.
-# libzip asks OpenSSL for the name of a temporary file, and after a refusal draws one itself.
-ANSWERS = {"fi_version": "unsigned %s(void) { return 0; }", "RAND_bytes": "int %s(void) { return 0; }"}
-# The ncurses of conda-forge looks for descriptions of terminals only in its own environment.
-SITES_TERMINFO = b"/usr/share/terminfo:/lib/terminfo"
+# libzip asks OpenSSL for random bytes, and for nothing else unless it encrypts.
+ANSWERS = {"fi_version": "unsigned %s(void) { return 0; }",
+           "RAND_bytes": "#include <sys/random.h>\nint %s(void *to, int size) { return getrandom(to, size, 0) == size; }"}
 
 
 def output(*command: Union[str, pathlib.Path]) -> str:
@@ -72,14 +71,21 @@ def find_needs(files: Iterable[pathlib.Path], tools: pathlib.Path) -> Set[str]:
     return found
 
 
+def use_sites_terminfo(content: bytes, prefix: bytes) -> bytes:
+    """The ncurses of conda-forge looks only into its environment, and has xterm in the folder 78 instead of x."""
+    for own, sites in ((prefix + b"/share/terminfo", b"/usr/share/terminfo:/lib/terminfo"),
+                       (b"%s/./%02x/%s\0", b"%s/%c/%s\0")):
+        if own not in content or len(own) < len(sites):
+            raise SystemExit(f"onward: libtinfo: expected {own!r} in it, of at least {len(sites)} bytes")
+        content = content.replace(own, sites.ljust(len(own), b"\0"))
+    return content
+
+
 def copy(source: pathlib.Path, target: pathlib.Path, tools: pathlib.Path) -> pathlib.Path:
     """The copy looks neither into the folder of the build, which anybody might create, nor into HOME."""
     content, prefix = source.read_bytes(), os.fsencode(tools)
     if source.name.startswith("libtinfo"):
-        own = prefix + b"/share/terminfo"
-        if own not in content or len(own) < len(SITES_TERMINFO):
-            raise SystemExit(f"onward: {source}: expected {own!r} in it, of at least {len(SITES_TERMINFO)} bytes")
-        content = content.replace(own, SITES_TERMINFO.ljust(len(own), b"\0"))
+        content = use_sites_terminfo(content, prefix)
     content = content.replace(prefix, b"/dev/null".ljust(len(prefix), b"/"))
     if source.name.startswith(("libopen-pal", "libpmix", "libprrte")):
         content, count = HOME_FOLDERS.subn(lambda match: match[0][:-1] + b"_", content)

@@ -85,9 +85,13 @@ static int write_archive(const struct checkpoint_array *arrays, uint32_t count,
 {
     int number = 0;
     zip_t *archive = zip_open(temporary, ZIP_TRUNCATE, &number);
-    if (!archive)
-        return error_set(error, ONWARD_ERR_IO, "%s: cannot begin the archive: error %d of libzip",
-                         path, number);
+    if (!archive) {
+        zip_error_t reason;
+        zip_error_init_with_code(&reason, number);
+        int code = fail_archive(&reason, path, error);
+        zip_error_fini(&reason);
+        return code;
+    }
     uint32_t added = 0;
     while (added < count && add_entry(archive, &arrays[added]))
         added++;
