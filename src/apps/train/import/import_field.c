@@ -303,17 +303,9 @@ char *field_text(const struct field *field, char *text, size_t text_bytes)
 
 bool field_is_utf8(const struct field *field)
 {
-    const unsigned char *c = (const unsigned char *)field->begin;
-    const unsigned char *end = (const unsigned char *)field->end;
-    while (c < end) {
-        int more = *c < 0x80 ? 0 : *c >= 0xc2 && *c < 0xe0 ? 1 : *c >= 0xe0 && *c < 0xf0 ? 2 : 3;
-        if (*c >= 0xf5 || (*c >= 0x80 && *c < 0xc2) || end - c <= more)
-            return false;
-        for (c++; more > 0; more--, c++)
-            if ((*c & 0xc0) != 0x80)
-                return false;
-    }
-    return true;
+    /* Without a buffer, this only counts the characters. */
+    return utf8proc_decompose((const utf8proc_uint8_t *)field->begin, field->end - field->begin,
+                              NULL, 0, 0) >= 0;
 }
 
 const char *field_shown(const struct field *field, char text[FIELD_SHOWN_BYTES + 4])

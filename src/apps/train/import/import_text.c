@@ -48,7 +48,8 @@ static int refuse_other_formats(const struct text_file *text, struct error *erro
     return ONWARD_OK;
 }
 
-/* Guesses the encoding from a byte-order mark or zero bytes. NULL means UTF-8 or a code page. */
+/* Tells the encoding from a byte-order mark or zero bytes. NULL means UTF-8 or a code page. A table
+ * has too few letters for a detector: uchardet takes UTF-8 with one umlaut for windows-1250. */
 static const char *encoding_of(const char *bytes, size_t size)
 {
     if (size >= 4 &&
