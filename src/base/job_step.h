@@ -13,6 +13,7 @@
 #define JOB_STEP_MOUNTS_VARIABLE "ONWARD_MOUNTS"
 /* The word behind onward's entry in the command of each Python. */
 #define JOB_STEP_OPTION "--job-step"
+#define JOB_STEP_MPIRUN "mpirun" /* the launcher of launch/job_step/step_mpirun.h */
 
 /* The launcher sets these for the processes of a job step, and for the members of onward torchrun.
  */

@@ -32,7 +32,7 @@ void texts_add(struct texts *texts, const char *format, ...)
 
 void texts_add_all(struct texts *texts, char *const *more)
 {
-    while (*more)
+    while (more && *more)
         texts_add(texts, "%s", *more++);
 }
 

@@ -74,6 +74,16 @@ static bool is_meant(const struct leftover_choice *choice, pid_t pid, char *pair
            (!mark || !choice->mark || is_of_earlier_keeper(mark, choice->mark));
 }
 
+bool leftovers_is_of_step(const struct leftover_choice *task, pid_t pid)
+{
+    struct leftover_choice choice = {
+        .task = task->task, .base = task->base, .job_steps = {1, INT64_MAX, NULL}};
+    char *pairs = malloc(ENVIRONMENT_BYTES);
+    bool is_one = pairs && is_meant(&choice, pid, pairs);
+    free(pairs);
+    return is_one;
+}
+
 /* The list includes the calling process. */
 static int find_ancestors(pid_t *ancestors)
 {

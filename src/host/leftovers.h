@@ -47,6 +47,9 @@ uint32_t leftovers_count_tasks(const struct leftover_choice *choice, const char 
 /* Returns whether a daemon of mpirun matches, and is not stopped. */
 bool leftovers_have_daemon(const struct leftover_choice *choice);
 
+/* Returns whether the process belongs to any job step of the task. */
+bool leftovers_is_of_step(const struct leftover_choice *task, pid_t pid);
+
 /* Returns the ONWARD_INCARNATION of a process, or 0. */
 int64_t leftovers_incarnation(pid_t pid);
 

@@ -51,7 +51,8 @@ struct option_row {
     const char *key;      /* its field in task.yaml; a task keeps other options in options.yaml */
     const char *variable; /* hands the value to the programs */
     char letter;
-    bool needs_library; /* A plain program cannot follow the option. */
+    bool needs_library; /* A plain program cannot follow the option, */
+    bool serves_step;   /* but a job step can. */
     bool zero_is_off;   /* 0 sets no variable, and satisfies a plain program. */
 };
 
@@ -139,7 +140,8 @@ static const struct option_row rows[] = {
     {"steps", "N", GROUP_STEPS, "the task is complete after N steps",
      FIELD(TYPE_INTEGER, step_count), .span = SPAN_COMMAND, .most = INT32_MAX, .key = "step_count",
      .variable = "ONWARD_STEPS", .needs_library = true},
-    {"min", "N", GROUP_HOSTS, "give up, resumable, with fewer than N workers (default 1)",
+    {"min", "N", GROUP_HOSTS,
+     "give up, resumable, with fewer than N workers (default 1; fixed ranks: all)",
      FIELD(TYPE_COUNT, min_workers), .span = SPAN_TASK, .most = LAUNCH_MAX_WORKERS,
      .otherwise = "1", .key = "min_workers", .variable = "ONWARD_MIN_WORKERS"},
     {"max", "N", GROUP_HOSTS, "more than N workers stay spare", FIELD(TYPE_COUNT, max_workers),
@@ -152,18 +154,19 @@ static const struct option_row rows[] = {
      "checkpoint by cost and failures, every N steps, or every T seconds (default auto)",
      FIELD(TYPE_TEXT, checkpoint), .span = SPAN_TASK, .accepts = is_interval,
      .expected = "auto, a number of steps, or seconds as in 30s", .otherwise = "auto",
-     .key = "checkpoint", .variable = "ONWARD_CHECKPOINT", .needs_library = true},
+     .key = "checkpoint", .variable = "ONWARD_CHECKPOINT", .needs_library = true,
+     .serves_step = true},
     {"keep", "K", GROUP_STEPS, "keep the newest K checkpoints (default 3)", FIELD(TYPE_COUNT, keep),
      .span = SPAN_TASK, .most = 1000, .otherwise = "3", .key = "checkpoint_keep",
-     .variable = "ONWARD_CHECKPOINT_KEEP", .needs_library = true},
+     .variable = "ONWARD_CHECKPOINT_KEEP", .needs_library = true, .serves_step = true},
     {"keep-every", "N", GROUP_STEPS, "keep those of every N steps too; 0: none (default)",
      FIELD(TYPE_INTEGER, keep_every), .span = SPAN_TASK, .most = INT32_MAX, .otherwise = "0",
      .key = "checkpoint_keep_every", .variable = "ONWARD_CHECKPOINT_KEEP_EVERY",
-     .needs_library = true, .zero_is_off = true},
+     .needs_library = true, .serves_step = true, .zero_is_off = true},
     {"keep-best", "NAME:min|max", GROUP_STEPS, "keep the best by the metric NAME too",
      FIELD(TYPE_TEXT, keep_best), .span = SPAN_TASK, .accepts = is_best,
      .expected = "NAME:min or NAME:max, as in loss:min", .key = "checkpoint_keep_best",
-     .variable = "ONWARD_CHECKPOINT_KEEP_BEST", .needs_library = true},
+     .variable = "ONWARD_CHECKPOINT_KEEP_BEST", .needs_library = true, .serves_step = true},
     {"end-time", "TIME", GROUP_JOB,
      "take a checkpoint and stop, resumable, before TIME: RFC 3339, @SECONDS or +SECONDS",
      FIELD(TYPE_TIME, supervise.end_time_s), .span = SPAN_START, .variable = "ONWARD_END_TIME"},
@@ -197,7 +200,7 @@ static const struct option_row rows[] = {
      "sharded state loses no step if N hosts fail at once (default auto: 1 where that is cheap)",
      FIELD(TYPE_TEXT, host_failures), .span = SPAN_TASK, .accepts = is_failures,
      .expected = CADENCE_FAILURES_EXPECTED, .key = "host_failures",
-     .variable = "ONWARD_HOST_FAILURES", .needs_library = true},
+     .variable = "ONWARD_HOST_FAILURES", .needs_library = true, .serves_step = true},
     {"wait", "SECONDS", GROUP_LOSSES,
      "wait so long for hosts (default 0), or for the end of an outage (default 900)",
      FIELD(TYPE_SECONDS, hosts.wait_s), .span = SPAN_TASK, .most = 30 * DAY_S, .otherwise = "0",
@@ -243,7 +246,7 @@ static const struct option_row rows[] = {
      FIELD(TYPE_TEXT, trust), .span = SPAN_START, .accepts = export_trust},
     {"inject", "FAULTS", GROUP_TRIALS, "rehearse faults, such as kill:worker=2@step=300",
      FIELD(TYPE_TEXT, inject), .span = SPAN_COMMAND, .accepts = check_faults,
-     .variable = "ONWARD_INJECT", .needs_library = true},
+     .variable = "ONWARD_INJECT", .needs_library = true, .serves_step = true},
     {"mpirun", "PATH", GROUP_TRIALS, "the mpirun to use (default $ONWARD_MPIRUN)",
      FIELD(TYPE_TEXT, mpirun), .span = SPAN_TASK},
     {"mpirun-arg", "A", GROUP_TRIALS, "hand A to mpirun; may be given several times",
@@ -462,11 +465,12 @@ void launch_options_clear(struct launch_options *options)
     texts_clear(&options->mpirun_arguments);
 }
 
-const char *launch_options_for_library(const struct launch_options *options)
+const char *launch_options_for_library(const struct launch_options *options, bool is_step)
 {
     char number[NUMBER_BYTES];
     for (const struct option_row *row = rows; row < rows + ROW_COUNT; row++)
-        if (row->needs_library && !is_off(row, given_value(options, row, 0, number)))
+        if (row->needs_library && !(is_step && row->serves_step) &&
+            !is_off(row, given_value(options, row, 0, number)))
             return row->name;
     return NULL;
 }

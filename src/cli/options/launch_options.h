@@ -31,8 +31,9 @@ struct node_range node_range_read(const char *option, const char *text);
 /* Returns the command of --agent, or exits with a usage error if it is invalid. */
 const char *launch_check_agent(const char *text);
 
-/* Returns the name of a given option that only a program with libonward can follow, or NULL. */
-const char *launch_options_for_library(const struct launch_options *options);
+/* Returns the name of a given option that a plain program, or else a job step, cannot follow, or
+ * NULL. */
+const char *launch_options_for_library(const struct launch_options *options, bool is_step);
 
 /* Puts the given options into their fields of the record, and defaults into its empty fields. */
 void launch_options_override(const struct launch_options *options, struct task_record *record);

@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "fixed_ranks/member/protocol.h"
+#include "launch/batch/batch.h"
 #include "launch/programs/find.h"
 #include "launch/programs/python_use.h"
 
@@ -36,19 +38,46 @@ static int find_preloaded(const char *name, char path[PATH_MAX], struct error *e
                : code;
 }
 
+int script_start_plan(struct script_start *start, const struct launch_options *options,
+                      const struct task_record *record, struct error *error)
+{
+    struct step_mpirun *mpirun = &start->mpirun;
+    uint32_t at = find_command(record) + 1;
+    bool has_mpirun = task_record_find_mpirun_program(record) > 0;
+    start->job_step.keeps_stdout = options->json;
+    start->job_step.may_begin_anew =
+        !has_mpirun || (options->requeue && !options->requeues_by_default);
+    if (!has_mpirun)
+        return ONWARD_OK;
+    start->job_step.mpirun = mpirun;
+    mpirun->choice.given = options->mpirun;
+    mpirun->command = (struct command_settings){
+        .is_root = geteuid() == 0, .is_plain = true, .in_allocation = batch_now() != NULL};
+    int code = mpirun_choose(&mpirun->choice, MPIRUN_FOR_USERS_PROGRAM, &mpirun->command, error);
+    if (code == ONWARD_OK)
+        code = find_own("onward-rank", "ONWARD_RANK_PROGRAM", mpirun->parent, sizeof mpirun->parent,
+                        error);
+    if (code == ONWARD_OK)
+        code = line_read(&mpirun->line, record->arguments + at,
+                         at < record->argument_count ? record->argument_count - at : 0, error);
+    line_add_raw(&mpirun->line, &options->mpirun_arguments);
+    return code == ONWARD_OK ? step_mpirun_plan(mpirun, record->hosts, error) : code;
+}
+
 static int prepare_job_step(struct script_start *start, const struct task_record *record,
                             bool is_resumed, struct error *error)
 {
     const char *name = task_record_option(record, JOB_STEP_OPTION);
     uint32_t at = find_command(record);
-    start->job_step = (struct job_step_settings){.launcher = site_launcher_find(name),
-                                                 .line = record->arguments + at,
-                                                 .line_count = record->argument_count - at,
-                                                 .is_resumed = is_resumed,
-                                                 .entry = start->entry,
-                                                 .entry_library = start->entry_library,
-                                                 .files_library = start->files_library};
-    if (!start->job_step.launcher)
+    struct job_step_settings *step = &start->job_step;
+    step->launcher = site_launcher_find(name);
+    step->line = record->arguments + at;
+    step->line_count = record->argument_count - at;
+    step->is_resumed = is_resumed;
+    step->entry = start->entry;
+    step->entry_library = start->entry_library;
+    step->files_library = start->files_library;
+    if (!step->launcher)
         return error_set(error, ONWARD_ERR_INPUT,
                          "task %s has the launcher %.40s: expected one that this release knows",
                          record->task, name);

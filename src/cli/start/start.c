@@ -102,7 +102,11 @@ static int fix_ranks(const struct launch_options *options, struct task_record *r
         return error_set(error, ONWARD_ERR_INPUT,
                          "--recovery world: expected a program with onward_world.h");
     if (task_record_has_job_step(record)) /* The step shows its ranks (launch/job_step). */
-        return ONWARD_OK;
+        return options->workers > 1
+                   ? error_set(error, ONWARD_ERR_INPUT,
+                               "-n %u: the command of task %s has its own ranks: expected no -n",
+                               options->workers, record->task)
+                   : ONWARD_OK;
     uint32_t ranks = record->subtask_count ? record->subtask_count : record->workers;
     const uint32_t given[] = {options->workers, options->min_workers, options->max_workers};
     static const char *const names[] = {"-n", "--min", "--max"};
@@ -544,6 +548,8 @@ static int find_place(const struct launch_options *options, struct task_record *
         code = choose_mpirun(options, record, paths, error);
     if (code == ONWARD_OK)
         code = start_line_read(&paths->line, options, &paths->command, record, error);
+    if (code == ONWARD_OK)
+        code = script_start_plan(&paths->script, options, record, error);
     return code == ONWARD_OK ? default_workers(record, error) : code;
 }
 
@@ -553,6 +559,9 @@ static int start_placed(const struct launch_options *options, struct task_record
     struct error error;
     if (fix_ranks(options, record, &error) != ONWARD_OK)
         return say_error(&error);
+    if (task_kind_of(record)->is_plain && !options->min_workers &&
+        record->min_workers > record->workers) /* A resume has fewer ranks. */
+        record->min_workers = record->workers;
     if (record->min_workers > record->workers) {
         say("--min %u: expected at most %u, the workers that are to be started (-n)",
             record->min_workers, record->workers);
@@ -634,6 +643,7 @@ int start_task(const struct launch_options *options, struct task_record *record,
     exit_code = found ? start_placed(&here, &placed, again, &paths) : blame_site(&paths, &error);
     json_decref(paths.succession.charter);
     line_clear(&paths.line);
+    step_mpirun_clear(&paths.script.mpirun);
     free(paths.hosts);
     free(paths.gang_hosts);
     free(paths.agent);

@@ -61,7 +61,8 @@ int start_line_read(struct mpirun_line *line, const struct launch_options *optio
     }
     if (code != ONWARD_OK)
         return code;
-    line_add_raw(line, &options->mpirun_arguments);
+    if (task_record_find_mpirun_program(record) == 0) /* That step has an mpirun of its own. */
+        line_add_raw(line, &options->mpirun_arguments);
     if (line->program_count > 1) {
         /* Earlier releases recorded the ranks of the first program as the task's workers. */
         uint32_t all =
@@ -99,32 +100,15 @@ static enum cores_habit find_habit(const struct task_record *record)
     return is_python || task_kind_of(record)->trains_model ? CORES_FIXED : CORES_AS_MPIRUN;
 }
 
-/* A plain program would otherwise run on fewer ranks than were typed, without a word. */
+/* A plain program would otherwise run on fewer ranks than were typed. */
 static int check_slots(const struct launch_options *options, const struct task_record *record,
                        uint32_t slots, struct error *error)
 {
     bool is_of_mpirun = options->hosts.option && !strcmp(options->hosts.option, "--host");
-    if (slots >= record->workers)
-        return ONWARD_OK;
-    if (is_of_mpirun)
-        return error_set(error, ONWARD_ERR_INPUT,
-                         "--host: the hosts have %u slot%s for %u ranks: expected NAME:SLOTS, or "
-                         "--oversubscribe",
-                         slots, slots == 1 ? "" : "s", record->workers);
-    if (task_kind_of(record)->is_plain && slots >= record->min_workers)
-        say("warning: the hosts have %u slot%s, so only as many of the %u ranks run; "
-            "--oversubscribe runs all",
-            slots, slots == 1 ? "" : "s", record->workers);
-    return ONWARD_OK;
-}
-
-static bool names_own_path(const struct mpirun_line *line)
-{
-    bool is_named = false;
-    for (uint32_t i = 0; i < line->passed.count; i++)
-        is_named |=
-            begins_with(line->passed.at[i], "PATH=") || strcmp(line->passed.at[i], "--prefix") == 0;
-    return is_named;
+    return is_of_mpirun ? slots_check(slots, record->workers, error)
+           : task_kind_of(record)->is_plain && !options->hosts.file
+               ? slots_check(slots, record->min_workers, error)
+               : ONWARD_OK;
 }
 
 int start_line_apply(struct mpirun_line *line, const struct launch_options *options,
@@ -146,7 +130,8 @@ int start_line_apply(struct mpirun_line *line, const struct launch_options *opti
     if (code == ONWARD_OK && command->is_plain)
         code = line_put_below(line, command->program[0], command, error);
     const char *path = getenv("PATH");
-    if (path && !names_own_path(line)) /* onward-rank puts it before the folder that mpirun adds. */
+    if (path &&
+        !line_names_own_path(line)) /* onward-rank puts it before the folder that mpirun adds. */
         setenv("ONWARD_PATH", path, 1);
     /* A batch system gives each host the job's variables, and knows best which differ. */
     if (code == ONWARD_OK && !batch_reaches(record->agent) &&

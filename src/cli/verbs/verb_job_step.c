@@ -4,13 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/job_step.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/start/plain_run.h"
 #include "cli/start/start.h"
-#include "cli/verbs/new_task.h"
 #include "cli/verbs/srun_line.h"
+#include "cli/verbs/step_task.h"
 #include "cli/verbs/verb.h"
 #include "launch/batch/batch.h"
 #include "launch/job_step/step_line.h"
@@ -60,26 +59,11 @@ extern const struct verb verb_hydra, verb_ibrun, verb_srun;
 
 static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
 
-/* A task is named after its script, which may stand inside of a shell's command. */
-static const char *find_name(const struct site_launcher *launcher, const struct texts *line)
-{
-    static char name[PATH_MAX];
-    uint32_t command = step_line_find_command(launcher, line);
-    for (uint32_t at = command; at < line->count; at++) {
-        const char *word = line->at[at], *end = strstr(word, ".py"), *begin = end;
-        while (begin && begin > word && !strchr(" \t\n\"'", begin[-1]))
-            begin--;
-        if (begin && snprintf(name, sizeof name, "%.*s", (int)(end - begin), begin) > 0)
-            return name;
-    }
-    return line->at[command < line->count ? command : 0];
-}
-
 /* `first` is the line's first word, or NULL if the line follows onward's options. */
 static int run_line(const struct argp *argp, const char *title, const char *row, const char *first,
                     int argc, char **argv)
 {
-    static struct texts line, arguments;
+    static struct texts line;
     char path[PATH_MAX];
     struct launch_options launch;
     struct error error;
@@ -96,14 +80,7 @@ static int run_line(const struct argp *argp, const char *title, const char *row,
         texts_add(&line, "--quiet");
     for (int i = own; i < argc; i++)
         texts_add(&line, "%s", argv[i]);
-    static const char *const before[] = {"--gang-restarts", "0", JOB_STEP_OPTION};
-    for (size_t i = 0; i < sizeof before / sizeof *before; i++)
-        texts_add(&arguments, "%s", before[i]);
-    texts_add(&arguments, "%s", row);
-    texts_add(&arguments, "--");
-    for (uint32_t i = 0; i < line.count; i++)
-        texts_add(&arguments, "%s", line.at[i]);
-    if (line.lacks_memory || arguments.lacks_memory)
+    if (line.lacks_memory)
         options_refuse("%s: out of memory", argv[0]);
     if (find_program(line.at[0], path, sizeof path, &error) != ONWARD_OK)
         options_refuse("%s", error.text);
@@ -115,12 +92,7 @@ static int run_line(const struct argp *argp, const char *title, const char *row,
     if (nodes && !batch_now() && strcmp(row, "srun") != 0) /* Only the line knows the hosts. */
         launch_read_hosts(&launch, is_file ? "--hostfile" : "--hosts", nodes);
     launch.requeues_by_default = true;
-    struct task_record record =
-        new_task(&launch, "torchrun", find_name(site_launcher_find(row), &line));
-    record.arguments = arguments.at;
-    record.argument_count = arguments.count;
-    record.recovery = (char *)"world";
-    record.workers = record.min_workers = 1;
+    struct task_record record = step_task(&launch, row, &line);
     int exit_code = start_task(&launch, &record, false);
     launch_options_clear(&launch);
     return exit_code;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/job_step.h"
 #include "base/say.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
@@ -18,6 +19,7 @@
 #include "cli/start/start.h"
 #include "cli/verbs/mpich_line.h"
 #include "cli/verbs/new_task.h"
+#include "cli/verbs/step_task.h"
 #include "cli/verbs/verb.h"
 #include "host/setup/stored_input.h"
 #include "launch/job/job_line.h"
@@ -42,6 +44,7 @@ enum {
 struct run_input {
     struct launch_options launch;
     bool is_plain, is_elastic; /* find_kind decides if neither option was given */
+    bool is_step;              /* The program runs as a job step. */
     struct task_plain plain;   /* an option that was not given is "" */
     const char *ranks;         /* NULL: not given */
     bool may_use_module;       /* Nothing shows whether the program uses the Python module. */
@@ -122,19 +125,15 @@ static void look(void *context, struct display *display)
     rundir_close(rundir);
 }
 
-static int start_anew(void *context, int exit_code)
+/* Returns only after an error. `input` has what the first start has read of the standard input, or
+ * is NULL. */
+static int start_resident(const char *input)
 {
     char self[PATH_MAX];
-    const char *input = getenv(INPUT_VARIABLE);
-    (void)context;
-    if (!start.is_stopping)
-        return exit_code;
-    say("the program uses the Python module, so it begins anew outside of MPI; -x %s says that "
-        "at once",
-        PYTHON_IS_RESIDENT);
     if ((!input || freopen(input, "r", stdin)) && chdir(start.directory) == 0 &&
         realpath("/proc/self/exe", self)) {
-        file_remove_tree(start.run);
+        if (start.is_stopping)
+            file_remove_tree(start.run);
         fflush(NULL);
         sigprocmask(SIG_SETMASK, &start.blocked, NULL);
         execve(self, start.arguments, start.environment);
@@ -143,16 +142,25 @@ static int start_anew(void *context, int exit_code)
     return 1;
 }
 
+static int start_anew(void *context, int exit_code)
+{
+    (void)context;
+    if (!start.is_stopping)
+        return exit_code;
+    say("the program uses the Python module, so it begins anew outside of MPI; -x %s says that "
+        "at once",
+        PYTHON_IS_RESIDENT);
+    return start_resident(getenv(INPUT_VARIABLE));
+}
+
 /* Sets the hooks in `options`, if the task is new. */
 static void discovery_watch(struct launch_options *options, const char *task)
 {
-    if (!start.arguments ||
-        rundir_base(options->directory, start.base, sizeof start.base, NULL) != ONWARD_OK ||
+    if (rundir_base(options->directory, start.base, sizeof start.base, NULL) != ONWARD_OK ||
         file_join(start.run, sizeof start.run, start.base, task, NULL) != ONWARD_OK ||
         file_join(start.note, sizeof start.note, start.run, "uses-module", NULL) != ONWARD_OK ||
         access(start.run, F_OK) == 0)
         return;
-    start.arguments[TASK_WORD] = (char *)task;
     setenv(note_variable, start.note, 1);
     python_show_module();
     options->hooks.look = look;
@@ -254,7 +262,7 @@ static void refuse_one(bool is_given, const char *option, const char *why)
 
 static void check_plain(const struct run_input *input)
 {
-    const char *name = launch_options_for_library(&input->launch);
+    const char *name = launch_options_for_library(&input->launch, input->is_step);
     refuse_one(input->ranks != NULL, "--ranks", "expected no --plain with it");
     if (name)
         mpirun_refuse("--%s: expected a program that uses libonward (--elastic)", name);
@@ -346,11 +354,39 @@ static struct task_record make_record(const struct run_input *input)
     record.argument_count = programs->count;
     record.mpirun = input->line.recorded;
     record.plain = input->plain;
+    if (input->is_plain && input->launch.min_workers == 0 && input->launch.workers > 0)
+        record.min_workers = input->launch.workers;
     job_line_find(&input->launch, &record, false);
     return record;
 }
 
-/* Returns whether the command, the options or an earlier start show that the module is used. */
+/* The line has the number of ranks, and the task's workers are the members beside them. */
+static struct task_record make_step_record(struct run_input *input)
+{
+    static struct texts line;
+    struct launch_options *launch = &input->launch;
+    texts_add(&line, JOB_STEP_MPIRUN);
+    if (launch->workers > 0) {
+        texts_add(&line, "-n");
+        texts_add(&line, "%u", launch->workers);
+    }
+    texts_add_all(&line, input->line.recorded.at);
+    texts_add(&line, "--");
+    texts_add_all(&line, input->line.programs.at);
+    launch->workers = launch->min_workers = 0;
+    launch->requeues_by_default = !launch->requeue;
+    struct task_record record = step_task(launch, JOB_STEP_MPIRUN, &line);
+    job_line_find(launch, &record, false);
+    return record;
+}
+
+static bool has_restart_option(const struct task_plain *plain)
+{
+    return *plain->restart_command || *plain->restart_file || *plain->done_file ||
+           *plain->final_statuses;
+}
+
+/* Returns whether the command or the options show that the module is used. */
 static bool find_module(struct run_input *input)
 {
     struct mpirun_line *line = &input->line;
@@ -359,16 +395,42 @@ static bool find_module(struct run_input *input)
     python_take_variables(line->variables.at, line->variables.count);
     if (python_program(line->programs.at, line->programs.count))
         return true;
-    struct task_record record = make_record(input);
-    if (discovery_is_recorded(&input->launch, record.task)) {
-        record_variable(line, PYTHON_IS_RESIDENT);
-        return true;
-    }
-    const struct task_plain *plain = &input->plain;
-    input->may_use_module = line->program_count == 1 && !getenv("ONWARD_RELAY") &&
-                            !*plain->restart_command && !*plain->restart_file &&
-                            !*plain->done_file && !*plain->final_statuses;
+    input->may_use_module =
+        line->program_count == 1 && !getenv("ONWARD_RELAY") && !has_restart_option(&input->plain);
     return false;
+}
+
+/* The job step reports a recipe that cannot be read. */
+static bool has_recipe(const struct texts *programs)
+{
+    static struct recipe_use use;
+    use.words = programs->at;
+    use.word_count = programs->count;
+    bool has_one = recipe_find(&use, 0, getenv(RECIPE_VARIABLE), &(struct error){0}) != ONWARD_OK ||
+                   use.recipe;
+    recipe_use_clear(&use);
+    return has_one;
+}
+
+/* A job step saves the training of any script, and applies recipes. It has nothing for another
+ * program that calls MPI itself. It needs Open MPI, and hosts that stay. */
+static bool gains_by_step(const struct run_input *input)
+{
+    static struct mpirun_choice choice;
+    char path[PATH_MAX];
+    struct command_settings command = {.is_plain = true};
+    const struct texts *programs = &input->line.programs;
+    const struct launch_options *launch = &input->launch;
+    choice.given = launch->mpirun;
+    if (has_restart_option(&input->plain) || input->line.program_count > 1 ||
+        launch->supervise.job.nodes.most > 0)
+        return false;
+    bool calls_mpi = find_program(programs->at[0], path, sizeof path, NULL) == ONWARD_OK &&
+                     library_of_mpi_is_used(path);
+    return (!calls_mpi || has_recipe(programs)) &&
+           mpirun_choose(&choice, MPIRUN_FOR_USERS_PROGRAM, &command, &(struct error){0}) ==
+               ONWARD_OK &&
+           !command.dialect->is_hydra;
 }
 
 /* Decides whether the program is plain or elastic, and refuses the options of the other kind.
@@ -389,10 +451,12 @@ static int find_kind(struct run_input *input, struct error *error)
                "expected one of them");
     const char *back = line->directory ? getcwd(here, sizeof here) : NULL;
     change_directory(line->directory);
-    if (!input->is_plain && !is_linked && !find_module(input))
-        input->is_plain = !input->is_elastic;
+    if (!input->is_plain && !is_linked && !find_module(input) && !input->is_elastic) {
+        input->is_plain = true;
+        input->is_step = gains_by_step(input);
+    }
     if (input->is_plain) {
-        change_directory(back);
+        change_directory(input->is_step ? NULL : back);
         check_plain(input);
     } else {
         check_elastic(input);
@@ -400,28 +464,15 @@ static int find_kind(struct run_input *input, struct error *error)
     return line_check_memory(line, error);
 }
 
-/* Such a line has run without a recipe in earlier releases, and keeps doing so. */
-static void mention_recipe(const struct run_input *input)
-{
-    static struct recipe_use use;
-    struct error error;
-    use.words = (char *const *)input->line.programs.at;
-    use.word_count = input->line.programs.count;
-    if (input->is_plain && !*input->plain.restart_command && !*input->plain.restart_file &&
-        recipe_find(&use, 0, getenv(RECIPE_VARIABLE), &error) == ONWARD_OK && use.recipe)
-        say("warning: this verb uses no recipe, so each restart runs the same line from its "
-            "beginning. "
-            "With `onward exec mpirun' or `onward srun', the recipe %.100s continues the code",
-            use.name);
-    recipe_use_clear(&use);
-}
-
 static int start_run(struct run_input *input)
 {
-    struct task_record record = make_record(input);
-    mention_recipe(input);
-    if (input->may_use_module)
+    struct task_record record = input->is_step ? make_step_record(input) : make_record(input);
+    if (input->may_use_module && start.arguments) {
+        start.arguments[TASK_WORD] = record.task;
+        if (discovery_is_recorded(&input->launch, record.task))
+            return start_resident(NULL);
         discovery_watch(&input->launch, record.task);
+    }
     return start_task(&input->launch, &record, false);
 }
 
@@ -435,8 +486,8 @@ int verb_run_on_step(int argc, char **argv, const char *hosts)
     discovery_note_start(argc, argv);
     launch_options_init(&input.launch);
     input.launch.hosts.of_job = hosts;
-    input.launch.requeues_by_default = hosts != NULL;
     mpirun_arguments_parse(&run_argp, argc, argv, &input, &input.launch, &input.line);
+    input.launch.requeues_by_default = hosts != NULL;
     int exit_code = find_kind(&input, &error) == ONWARD_OK ? start_run(&input) : say_error(&error);
     line_clear(&input.line);
     launch_options_clear(&input.launch);

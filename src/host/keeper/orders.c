@@ -44,10 +44,12 @@ struct sparing {
     int64_t incarnation; /* of the standby mpirun, or 0 */
 };
 
+/* The daemon of a job step outlives the members, and ends with its step. */
 static bool is_spared(void *context, pid_t child)
 {
     const struct sparing *sparing = context;
     return child == sparing->keeper->preloader.pid ||
+           leftovers_is_of_step(&sparing->keeper->task, child) ||
            (sparing->keeper->programs &&
             programs_owns(sparing->keeper->programs, child, sparing->incarnation)) ||
            (sparing->incarnation && leftovers_incarnation(child) == sparing->incarnation);
@@ -299,7 +301,7 @@ static void tell_daemon_end(struct keeper *keeper, json_int_t caller, int exit_s
 }
 
 /* The shell may stay above the daemon. It gets the daemon's incarnation, by which a sweep spares
- * the standby. */
+ * the standby. A job step's daemon has no incarnation, and gets none of the members' variables. */
 static void start_daemon(struct keeper *keeper, const json_t *order)
 {
     static const char key[] = "' ONWARD_INCARNATION=";
@@ -310,8 +312,9 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
              named ? strtoll(named + sizeof key - 1, NULL, 10) : 0);
     char *const arguments[] = {(char *)"env", incarnation, (char *)find_shell(),
                                (char *)"-c",  command,     NULL};
-    struct texts environment = orders_merge_environment(json_object_get(order, "environment"));
-    struct child_plan plan = {.arguments = arguments,
+    struct texts environment =
+        orders_merge_environment(named ? json_object_get(order, "environment") : NULL);
+    struct child_plan plan = {.arguments = named ? arguments : arguments + 2,
                               .environment = environment.at,
                               .input = CHILD_NULL,
                               .output = keeper->daemon_output[1],

@@ -1,7 +1,7 @@
 /* rank_main.c - onward-rank: runs the program of one rank under mpirun. Only the parent of a
  * process learns how it ended, and mpirun does not pass that on.
  *
- *     onward-rank [--elastic] PROGRAM [ARGUMENT...]
+ *     onward-rank [--elastic | --of-step] PROGRAM [ARGUMENT...]
  *     onward-rank --spawned FILE ARGV...              as MPI_Comm_spawn starts it; see spawned.h
  *
  * onward-rank is two processes. mpirun sees the outer one, which forwards signals and exits with
@@ -17,7 +17,8 @@
  * signals come from the keeper by sigqueue, and arrive unchanged.
  *
  * --elastic is for a program that uses libonward. Signals then arrive unchanged, and processes that
- * the program leaves behind are not killed. */
+ * the program leaves behind are not killed. --of-step is for a rank of a job step, which gets its
+ * signals from the keeper or the batch system. So none is forwarded. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -52,6 +53,7 @@ struct program {
     char **arguments;
     const char *restart_command; /* NULL: none */
     bool is_elastic;             /* The program uses libonward. */
+    bool is_of_step;
     double stopped_limit_s; /* An elastic program may stay stopped this long; 0 means for ever. */
     int relay;              /* the connection to a relay that is no child (waiting.h); -1: none */
     struct rank_report report;
@@ -163,7 +165,8 @@ static void keep(struct program *program, int orders, pid_t daemon)
     if (!is_relay(program)) {
         rank_setup_begin(&program->setup, program->report.notice->rank, program->is_elastic,
                          daemon);
-        rank_setup_take_first_versions(program->file ? program->file : program->arguments);
+        if (!program->is_of_step)
+            rank_setup_take_first_versions(program->file ? program->file : program->arguments);
     }
     program->relay = program->is_elastic ? waiting_ask(program->arguments[0], &child) : -1;
     if (program->relay < 0 && !start(program, &child))
@@ -191,7 +194,8 @@ static bool take_signals(const struct program *program, int signals, struct chil
         bool asks_to_stop =
             info.ssi_signo == SIGUSR2 && info.ssi_code != SI_QUEUE && !program->is_elastic;
         unsigned char number = asks_to_stop ? SIGTERM : (unsigned char)info.ssi_signo;
-        if (info.ssi_signo != SIGCHLD && write(inner->input, &number, 1) < 0 && errno != EAGAIN)
+        if (info.ssi_signo != SIGCHLD && !program->is_of_step &&
+            write(inner->input, &number, 1) < 0 && errno != EAGAIN)
             break; /* The inner process is about to end. */
     }
     return child_await(inner, 0);
@@ -260,6 +264,9 @@ static bool read_arguments(int argc, char **argv, struct program *program)
     } else if (argc > 1 && !strcmp(argv[1], RANK_ELASTIC)) {
         program->is_elastic = true;
         program->arguments++;
+    } else if (argc > 1 && !strcmp(argv[1], RANK_OF_STEP)) {
+        program->is_of_step = true;
+        program->arguments++;
     } else if (restart_command && *restart_command) {
         program->restart_command = restart_command;
     }
@@ -277,7 +284,8 @@ int main(int argc, char **argv)
         say("onward-rank: expected a program");
         return EXIT_USAGE;
     }
-    if (rank_report_open(&program.report, !program.is_elastic, &error) != ONWARD_OK)
+    if (rank_report_open(&program.report, !program.is_elastic, program.is_of_step, &error) !=
+        ONWARD_OK)
         return say_error(&error);
     if (child_fork(&inner) < 0) {
         say("onward-rank: fork: %s", strerror(errno));

@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/job_step.h"
 #include "base/say.h"
 #include "base/spawned.h"
 #include "host/rank/ranks.h"
@@ -43,12 +44,15 @@ static int32_t own_rank(void)
 }
 
 /* Opens the file of this host. */
-static int open_file(struct rank_report *report, struct error *error)
+static int open_file(struct rank_report *report, bool is_of_step, struct error *error)
 {
     char run[PATH_MAX], directory[PATH_MAX], host[RANKS_HOST_BYTES] = "";
     gethostname(host, sizeof host - 1);
-    int code = file_join(run, sizeof run, variable("ONWARD_DIR"), variable("ONWARD_TASK"), error);
-    if (code == ONWARD_OK)
+    int code = is_of_step ? file_join(directory, sizeof directory, variable(JOB_STEP_VARIABLE),
+                                      RANKS_FOLDER, error)
+                          : file_join(run, sizeof run, variable("ONWARD_DIR"),
+                                      variable("ONWARD_TASK"), error);
+    if (code == ONWARD_OK && !is_of_step)
         code =
             ranks_directory(run, report->notice->incarnation, directory, sizeof directory, error);
     if (code == ONWARD_OK)
@@ -71,7 +75,8 @@ static int open_sender(struct rank_report *report, struct error *error)
     return code;
 }
 
-int rank_report_open(struct rank_report *report, bool writes_file, struct error *error)
+int rank_report_open(struct rank_report *report, bool writes_file, bool is_of_step,
+                     struct error *error)
 {
     *report = (struct rank_report){.sender = {.fd = -1, .fd6 = -1}, .file = -1};
     report->notice = mmap(NULL, sizeof *report->notice, PROT_READ | PROT_WRITE,
@@ -79,15 +84,17 @@ int rank_report_open(struct rank_report *report, bool writes_file, struct error 
     if (report->notice == MAP_FAILED)
         return error_set_errno(error, ONWARD_ERR_MEMORY, errno, "onward-rank: memory to share");
     report->notice->rank = own_rank();
-    report->notice->incarnation = strtoll(variable("ONWARD_INCARNATION"), NULL, 10);
+    report->notice->incarnation =
+        is_of_step ? 0 : strtoll(variable("ONWARD_INCARNATION"), NULL, 10);
     gethostname(report->notice->host, sizeof report->notice->host - 1);
-    int code = open_sender(report, error);
+    int code = is_of_step ? ONWARD_OK : open_sender(report, error);
+    report->may_lack_room = is_of_step || report->sender.address_count > 0;
     if (code != ONWARD_OK || !writes_file)
         return code;
-    code = open_file(report, error);
+    code = open_file(report, is_of_step, error);
     bool lacks_room =
         code != ONWARD_OK && (error->errno_value == ENOSPC || error->errno_value == EDQUOT);
-    return lacks_room && report->sender.address_count > 0 ? ONWARD_OK : code;
+    return lacks_room && report->may_lack_room ? ONWARD_OK : code;
 }
 
 static void close_report(struct rank_report *report)
@@ -109,8 +116,8 @@ static void send_notice(const struct rank_report *report)
 /* A single write keeps the lines of several ranks from mixing. */
 static bool write_line(const struct rank_report *report, const char *line, int size)
 {
-    if (write(report->file, line, (size_t)size) == size || report->sender.address_count > 0)
-        return true; /* If the disk is full, the notice still informs the launcher. */
+    if (write(report->file, line, (size_t)size) == size || report->may_lack_room)
+        return true;
     fprintf(stderr, "onward-rank: %s: %s\n", report->path, strerror(errno));
     return false;
 }
@@ -138,7 +145,7 @@ static bool write_end(struct rank_report *report)
     /* A file server may report a failed write only on close. */
     bool closed = close(report->file) == 0;
     report->file = -1;
-    return written && (closed || report->sender.address_count > 0);
+    return written && (closed || report->may_lack_room);
 }
 
 bool rank_report_ended(struct rank_report *report, int status)

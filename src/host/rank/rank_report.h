@@ -17,6 +17,7 @@
 #define RANK_ELASTIC "--elastic"
 
 struct rank_report {
+    bool may_lack_room; /* A notice informs the launcher, or the job step starts again. */
     /* The datagrams and the file both use this data. Processes forked later share it. */
     struct notice *notice;
     struct beat_sender sender; /* The sender has no addresses if no launcher listens. */
@@ -25,7 +26,8 @@ struct rank_report {
 };
 
 /* Reads the environment that onward and mpirun made. */
-int rank_report_open(struct rank_report *report, bool writes_file, struct error *error);
+int rank_report_open(struct rank_report *report, bool writes_file, bool is_of_step,
+                     struct error *error);
 
 /* Prints an error and returns false if the file cannot be written and no launcher listens. */
 bool rank_report_begun(struct rank_report *report, pid_t pid);

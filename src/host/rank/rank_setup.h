@@ -6,6 +6,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#define RANK_OF_STEP "--of-step" /* see rank_main.c */
+
 struct rank_setup {
     const char *input; /* the path of the program's standard input, or NULL */
     bool lacks_cores;  /* The rank waits for the cores of a worker that is lost. */

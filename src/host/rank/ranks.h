@@ -14,6 +14,8 @@
 
 #include "base/error.h"
 
+#define RANKS_FOLDER "ranks" /* A job step has it in its own folder. */
+
 enum { RANKS_HOST_BYTES = 256, RANKS_LINE_BYTES = 128 };
 
 struct rank {

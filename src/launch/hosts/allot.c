@@ -104,12 +104,11 @@ static int set_spares(const struct allotment *allotment, uint32_t members, struc
     return ONWARD_OK;
 }
 
-static int build(struct allotment *allotment, const struct hosts *hosts, int64_t incarnation,
-                 struct error *error)
+int allot_build(const struct allotment *allotment, struct command_settings settings,
+                const struct hosts *hosts, int64_t incarnation, char ***argv, struct error *error)
 {
     char subnets[PLACES_SUBNETS_BYTES] = "lo";
     const struct places *places = &allotment->places;
-    struct command_settings settings = allotment->command;
     /* On one host the loopback always works, and an interface may not: spawned processes connect
      * by TCP even there. */
     if (hosts->count > 1)
@@ -126,19 +125,28 @@ static int build(struct allotment *allotment, const struct hosts *hosts, int64_t
                                  .incarnation = incarnation,
                                  .detect_s = allotment->detect_s,
                                  .keepalive = allotment->keepalive};
+    settings.over = places->is_alone ? NULL : &over;
+    return command_build(&settings, argv, error);
+}
+
+static int build(struct allotment *allotment, const struct hosts *hosts, int64_t incarnation,
+                 struct error *error)
+{
+    const struct places *places = &allotment->places;
+    struct command_settings settings = allotment->command;
     uint32_t slots = hosts_slots(hosts);
     uint32_t members = slots < allotment->member_count ? slots : allotment->member_count;
     settings.session = allotment->session.path;
     settings.core_count = allotment->core_count;
-    if (!places->is_alone) {
-        settings.over = &over;
+    if (!places->is_alone)
         settings.core_count = is_crowded(places, members, !settings.is_plain) ? 0 : members + 1;
-    }
     settings.rank_count = allotment->rank_count = members + (settings.is_plain ? 0 : 1);
     int code = set_spares(allotment, members, error);
     free(allotment->argv);
     allotment->argv = NULL;
-    return code == ONWARD_OK ? command_build(&settings, &allotment->argv, error) : code;
+    return code == ONWARD_OK
+               ? allot_build(allotment, settings, hosts, incarnation, &allotment->argv, error)
+               : code;
 }
 
 int allot_command(struct allotment *allotment, int64_t incarnation, struct error *error)

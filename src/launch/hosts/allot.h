@@ -30,6 +30,10 @@ struct allotment {
  * names as ONWARD_HOST_NAMES, and the drained hosts as ONWARD_DRAINED_HOSTS. */
 int allot_command(struct allotment *allotment, int64_t incarnation, struct error *error);
 
+/* As command_build, for any mpirun over these of the allotment's hosts. */
+int allot_build(const struct allotment *allotment, struct command_settings settings,
+                const struct hosts *hosts, int64_t incarnation, char ***argv, struct error *error);
+
 /* Changes from a wheel's mpirun to the site's, because the user's program is to run below it. */
 int allot_leave_wheel(struct allotment *allotment, struct error *error);
 

@@ -26,6 +26,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/job_step.h"
 #include "base/ports.h"
 #include "base/process/captured_command.h"
 #include "base/shield.h"
@@ -164,9 +165,9 @@ static const char *quick_variable(const struct command_settings *settings, int i
     return applies && !getenv(quick_start[index].name) ? quick_start[index].pair : NULL;
 }
 
-static const char *users_preload(void)
+static const char *users_preload(const struct command_settings *settings)
 {
-    const char *value = getenv("LD_PRELOAD");
+    const char *value = settings->preload ? settings->preload : getenv("LD_PRELOAD");
     return value ? value : "";
 }
 
@@ -174,7 +175,8 @@ static void add_guard(struct list *list, const char *guard)
 {
     add(list, "env");
     list->preload = list->text;
-    add_text(list, "LD_PRELOAD=%s%s%s", guard, *users_preload() ? ":" : "", users_preload());
+    const char *users = users_preload(list->settings);
+    add_text(list, "LD_PRELOAD=%s%s%s", guard, *users ? ":" : "", users);
     const char *launcher = getenv(DAEMON_AGENT_VARIABLE);
     if (launcher && list->settings->over && command_outlives_hosts(list->settings))
         add_text(list, LOST_DAEMONS_VARIABLE "=%.108s", launcher);
@@ -195,7 +197,15 @@ static void add_daemon(struct list *list, const struct command_settings *setting
 {
     const struct command_hosts *over = settings->over;
     char quick[128];
-    const char *base = escape_path(list, over->base), *preload = escape_path(list, list->preload);
+    const char *preload = escape_path(list, list->preload),
+               *base = escape_path(list, settings->job_step ? settings->job_step : over->base);
+    char *mark = list->text;
+    if (settings->job_step)
+        add_text(list, "'" JOB_STEP_VARIABLE "=%s'", base);
+    else
+        add_text(list, "ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld", over->task, base,
+                 (long long)over->incarnation);
+    list->count--; /* It is only a part of the word below. */
     const char *daemon = list->dialect->daemon, *quote = "", *folder = "";
     if (list->dialect->is_of_wheel) { /* The PATH has the site's daemon, or none. */
         char *mpirun = escape_path(list, settings->mpirun);
@@ -210,10 +220,8 @@ static void add_daemon(struct list *list, const struct command_settings *setting
     add(list, list->dialect->parameter);
     add(list, list->dialect->daemon_command);
     /* A shell would unblock SIGTERM for its child. */
-    add_text(list, "%senv ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s%s%s%s %s%s%s%s",
-             getenv(SHIELD_VARIABLE) ? "exec " : "", over->task, base, (long long)over->incarnation,
-             quick, *preload ? " '" : "", preload, *preload ? "'" : "", quote, folder, daemon,
-             quote);
+    add_text(list, "%senv %s%s%s%s%s %s%s%s%s", getenv(SHIELD_VARIABLE) ? "exec " : "", mark, quick,
+             *preload ? " '" : "", preload, *preload ? "'" : "", quote, folder, daemon, quote);
 }
 
 /* Open MPI refuses a choice of interfaces beside the user's exclusion. */
@@ -265,8 +273,9 @@ static void add_mapping(struct list *list, const struct command_settings *settin
     }
 }
 
-/* mpirun takes every port that it is given, so each start gets a few from the range's beginning.
- * MPI gets the rest. PRRTE names its ports as it names its keepalive. */
+/* mpirun takes every port that it is given, so each start gets a few from the range's beginning. A
+ * job step gets those of the start before. MPI gets the rest. PRRTE names its ports as it names its
+ * keepalive. */
 static void add_ports(struct list *list, const struct command_hosts *over)
 {
     enum { MPIRUN_PORTS = 8, WINDOWS = 25, BEFORE_MPI = MPIRUN_PORTS * WINDOWS };
@@ -285,8 +294,8 @@ static void add_ports(struct list *list, const struct command_hosts *over)
         return;
     add(list, list->dialect->parameter);
     add_text(list, "%s", name);
-    unsigned first =
-        range.first + (unsigned)((getpid() + over->incarnation) % WINDOWS) * MPIRUN_PORTS;
+    int64_t window = getpid() + over->incarnation + (list->settings->job_step ? WINDOWS - 1 : 0);
+    unsigned first = range.first + (unsigned)(window % WINDOWS) * MPIRUN_PORTS;
     add_text(list, "%u-%u", first, first + MPIRUN_PORTS - 1);
 }
 
@@ -328,11 +337,14 @@ static size_t text_room(const struct command_settings *settings)
 {
     size_t bytes = TEXT_BYTES + (settings->session ? strlen(settings->session) : 0);
     if (settings->guard)
-        bytes += (1 + 2 * ESCAPE_BYTES) * (strlen(settings->guard) + strlen(users_preload()));
+        bytes +=
+            (1 + 2 * ESCAPE_BYTES) * (strlen(settings->guard) + strlen(users_preload(settings)));
     if (!settings->over)
         return bytes;
-    /* add_daemon() stores each escaped path twice. */
-    bytes += 2 * ESCAPE_BYTES * (strlen(settings->over->base) + strlen(settings->mpirun));
+    /* add_daemon() stores each escaped path up to three times. */
+    bytes += 3 * ESCAPE_BYTES *
+             (strlen(settings->job_step ? settings->job_step : settings->over->base) +
+              strlen(settings->mpirun));
     return bytes + strlen(settings->over->agent) + strlen(settings->over->subnets) +
            settings->over->hosts->count * (HOSTS_NAME_BYTES + 16);
 }

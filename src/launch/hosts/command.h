@@ -55,8 +55,11 @@ struct command_settings {
     const char *const *program; /* the program and its arguments */
     uint32_t program_count;
     const char
-        *seats_file;     /* has the host of each rank, one a line; NULL: mpirun fills the hosts */
-    const char *session; /* mpirun's session directory; NULL for its default */
+        *seats_file; /* has the host of each rank, one a line; NULL: mpirun fills the hosts */
+    /* The folder of the job step that this mpirun starts, and that step's LD_PRELOAD. NULL for the
+     * mpirun of an incarnation. */
+    const char *job_step, *preload;
+    const char *session;              /* mpirun's session directory; NULL for its default */
     const struct command_hosts *over; /* NULL to run only on this machine */
 };
 

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/descriptors.h"
+#include "base/job_step.h"
 #include "base/shield.h"
 #include "host/keeper/daemon_agent.h"
 
@@ -99,6 +100,7 @@ static bool forward(struct keepers *keepers, struct daemon_caller *caller)
     if (!place || !keepers->links[host] || name_bytes > (size_t)got)
         return false;
     caller->host = host;
+    caller->is_of_step = strstr(request + name_bytes, "'" JOB_STEP_VARIABLE "=") != NULL;
     caller->number = ++keepers->calls;
     link_send(keepers->links[host],
               json_pack("{s:s, s:b, s:I, s:o, s:o}", "order", "daemon", "shield",
@@ -113,7 +115,8 @@ static void daemon_calls_take(struct keepers *keepers)
 {
     for (int fd; (fd = accept4(keepers->socket, NULL, NULL, SOCK_CLOEXEC)) >= 0;) {
         if (keepers->caller_count < MAX_CALLERS && is_of_this_user(fd))
-            keepers->callers[keepers->caller_count++] = (struct daemon_caller){fd, NO_HOST, 0};
+            keepers->callers[keepers->caller_count++] =
+                (struct daemon_caller){fd, NO_HOST, 0, false};
         else
             close(fd);
     }
@@ -135,15 +138,22 @@ static void daemon_calls_answer(struct keepers *keepers, uint32_t host, const js
     }
 }
 
+static bool serves_running_step(const struct daemon_caller *caller)
+{
+    return caller->is_of_step && recv(caller->fd, &(char){0}, 1, MSG_DONTWAIT | MSG_PEEK) != 0;
+}
+
 /* Hangs up on the callers for one host, whose mpirun is gone or must learn of the loss. */
-static void daemon_calls_forget(struct keepers *keepers, uint32_t host, bool keeps_newest)
+static void daemon_calls_forget(struct keepers *keepers, uint32_t host, bool keeps_newest,
+                                bool keeps_step)
 {
     json_int_t newest = 0;
     for (uint32_t i = 0; keeps_newest && i < keepers->caller_count; i++)
         if (keepers->callers[i].host == host && keepers->callers[i].number > newest)
             newest = keepers->callers[i].number;
     for (uint32_t i = keepers->caller_count; i-- > 0;)
-        if (keepers->callers[i].host == host && keepers->callers[i].number != newest)
+        if (keepers->callers[i].host == host && keepers->callers[i].number != newest &&
+            !(keeps_step && serves_running_step(&keepers->callers[i])))
             hang_up(keepers, i);
 }
 
@@ -172,7 +182,7 @@ int keepers_open(struct keepers *keepers, struct places *places,
 
 void keepers_drop(struct keepers *keepers, uint32_t host, bool has_parted)
 {
-    daemon_calls_forget(keepers, host, false);
+    daemon_calls_forget(keepers, host, false, false);
     if (!has_parted || !keepers->links[host]) {
         link_destroy(keepers->links[host], true);
         keepers->links[host] = NULL;
@@ -279,7 +289,7 @@ void keepers_sweep(struct keepers *keepers, uint32_t host, struct keepers_sweep 
                             channel_encode(sweep.health_check, strlen(sweep.health_check)));
     if (sweep.health_check && getcwd(directory, sizeof directory))
         json_object_set_new(order, "directory", channel_encode(directory, strlen(directory)));
-    daemon_calls_forget(keepers, host, sweep.spares_standby);
+    daemon_calls_forget(keepers, host, sweep.spares_standby, true);
     ask(keepers, host, order, sweep.before, sweep.checks_job);
 }
 

@@ -31,6 +31,7 @@ struct daemon_caller {
     int fd;
     uint32_t host; /* HOSTS_MAX until its request has been read */
     json_int_t number;
+    bool is_of_step; /* Its mpirun starts a job step, which outlives a sweep. */
 };
 
 struct keepers {

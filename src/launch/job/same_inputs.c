@@ -41,8 +41,9 @@ static void add_libraries(void *inputs, const char *word, const char *path, cons
 static void add_command(struct inputs *inputs, const struct task_record *record)
 {
     char path[PATH_MAX];
-    bool in_command = !task_kind_of(record)->starts_commands, is_program = true;
-    for (uint32_t i = 0; i < record->argument_count; i++) {
+    uint32_t first = task_record_find_mpirun_program(record);
+    bool in_command = first > 0 || !task_kind_of(record)->starts_commands, is_program = true;
+    for (uint32_t i = first; i < record->argument_count; i++) {
         const char *word = record->arguments[i];
         if (!in_command) {
             inputs_add_text(inputs, word);
@@ -139,6 +140,10 @@ void same_inputs_renew(struct same_inputs *same, const struct launch_options *op
         inputs_trust_words(same->inputs);
     else if (task_kind_of(record)->has_mpirun_line)
         add_variables(same->inputs, &record->mpirun);
+    else if (task_record_find_mpirun_program(record) > 0)
+        add_variables(same->inputs,
+                      &(struct texts){.at = record->arguments,
+                                      .count = task_record_find_mpirun_program(record)});
     if (options->inputs.commands)
         inputs_add_mentioned(same->inputs, options->inputs.commands);
     if (options->inputs.lines)

@@ -14,6 +14,8 @@ liblaunch_la_SOURCES += \
 	src/launch/job_step/step_environment.h \
 	src/launch/job_step/step_line.c \
 	src/launch/job_step/step_line.h \
+	src/launch/job_step/step_mpirun.c \
+	src/launch/job_step/step_mpirun.h \
 	src/launch/job_step/step_nodes.c \
 	src/launch/job_step/step_nodes.h \
 	src/launch/job_step/step_recipe.c \

@@ -280,6 +280,15 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
                                                         : ONWARD_OK;
     if (code != ONWARD_OK)
         return code;
+    bool has_run = step->start_count > 0 || step->task->settings->succession.won.term > 0;
+    if (!goes_on && has_run && lacks_state(step) && !step->settings->may_begin_anew) {
+        step->task->result->cannot_go_on = true;
+        return error_set(
+            error, ONWARD_ERR_IO,
+            "the program was interrupted before onward had saved anything of it, and is not "
+            "started again on top of its outputs, unless --restart-file names the files from which "
+            "it goes on");
+    }
     if (!goes_on && step->start_count > 0 && lacks_state(step))
         task_warn_message(step->task,
                           MESSAGE(STEP_BEGINS_ANEW, "%lld", (long long)step->start_count));
@@ -575,7 +584,7 @@ void job_step_look(struct job_step *step)
     }
     if (!step->settings || start->launcher.pid <= 0)
         return;
-    if (child_await(&start->launcher, 0)) {
+    if (step_start_has_ended(step)) {
         look_at_end(step, now_s);
         return;
     }
@@ -617,7 +626,7 @@ static bool do_nodes_answer(const struct job_step *step)
 bool job_step_await_stop(struct job_step *step)
 {
     struct child *launcher = &step->start.launcher;
-    if (!step_recipe_is_used(step) || launcher->pid <= 0 || child_await(launcher, 0) ||
+    if (!step_recipe_is_used(step) || launcher->pid <= 0 || step_start_has_ended(step) ||
         step->task->supervisor.stop.is_interrupted || !do_nodes_answer(step))
         return false;
     step_recipe_look(step, true);
@@ -637,6 +646,8 @@ void job_step_conclude(struct job_step *step)
         step->exit_status == 0)
         warn_of_unsaved(step, "no training of PyTorch was found in the job step, and no "
                               "ONWARD_STATE, so onward has saved nothing");
+    result->cannot_go_on |=
+        step->start_count > 0 && lacks_state(step) && !step->settings->may_begin_anew;
     if (strcmp(result->state, "failed") != 0)
         return;
     result->program_status = step->exit_status ? step->exit_status : result->program_status;

@@ -62,6 +62,11 @@ bool line_options_next(const struct site_launcher *launcher, const struct texts 
     const char *word = at < line->count ? line->at[at] : "";
     bool is_divider = !strcmp(word, "--");
     *option = (struct line_option){.first = at, .end = at + is_divider};
+    if (launcher->has_divider && at < line->count && !is_divider &&
+        !find_row(launcher, word, strlen(word))) {
+        *option = (struct line_option){.first = at, .end = at + 1, .value = ""};
+        return true;
+    }
     if (*word != '-' || !word[1] || is_divider)
         return false;
     const struct launcher_option *row = read_word(launcher, word, option);

@@ -77,6 +77,11 @@ static const struct launcher_option of_pals[] = {
     {OPTION_TASK_COUNT, VALUES_ONE,  "-n --np -np", {NULL}},
     {OPTION_KEPT,       VALUES_NONE, "-l --label --envall --no-vni", {NULL}},
     {.names = NULL}};
+
+static const struct launcher_option of_mpirun[] = {
+    {OPTION_NODES,      VALUES_ONE,  "--host", {NULL}},
+    {OPTION_TASK_COUNT, VALUES_ONE,  "-n", {NULL}},
+    {.names = NULL}};
 /* clang-format on */
 
 static const struct site_launcher launchers[] = {
@@ -107,6 +112,13 @@ static const struct site_launcher launchers[] = {
      .rank_variable = "PMI_RANK",
      .size_variable = "PMI_SIZE",
      .end_signal = SIGTERM},
+    /* See step_mpirun.h. */
+    {.name = "mpirun",
+     .rank_variable = "OMPI_COMM_WORLD_RANK",
+     .size_variable = "OMPI_COMM_WORLD_SIZE",
+     .options = of_mpirun,
+     .has_divider = true,
+     .end_signal = SIGKILL},
     {.name = "exec", .end_signal = SIGKILL},
 };
 

@@ -58,6 +58,7 @@ struct site_launcher {
     const char *rank_variable, *size_variable;
     const struct launcher_option *options; /* Without OPTION_NODES the line takes no spare. */
     bool uses_getopt; /* Long names may be abbreviated, and letters may share a word. */
+    bool has_divider; /* "--" always stands before the command, so no word before it is one. */
     const char *node_variables[3]; /* These list the job's nodes, and get the healthy ones. */
     int end_signal;                /* ends the launcher without a report, and without a wait */
 };

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/guess.h"
@@ -25,7 +26,8 @@
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_completion.h"
 
-static const double first_search_s = 0.2, exit_limit_s = 5, last_write_s = 0.5, forward_s = 0.2;
+static const double first_search_s = 0.2, exit_limit_s = 5, last_write_s = 0.5, forward_s = 0.2,
+                    report_limit_s = 3;
 
 /* The launcher sets these for the ranks, after it has put the user's variables aside. */
 static const char *const passed_variables[] = {SANDBOX_VARIABLE, INPUTS_RULE_VARIABLE,
@@ -244,6 +246,20 @@ static void give_keepers_time(struct job_step *step, double time_s)
         keepers_wait(&step->task->keepers, NULL, 0, STEP_TURN_MS);
 }
 
+/* A file server may show the ranks' reports late. */
+bool step_start_has_ended(struct job_step *step)
+{
+    struct child *launcher = &step->start.launcher;
+    if (!child_await(launcher, 0))
+        return false;
+    for (double end_s = clock_now_s() + report_limit_s;
+         step->settings->mpirun && launcher->status == 0 && !step_mpirun_has_succeeded(step);) {
+        give_keepers_time(step, forward_s);
+        launcher->status = clock_now_s() > end_s ? SIGKILL : 0;
+    }
+    return true;
+}
+
 /* The launcher has onward's own streams and process group, as it would have those of the shell. */
 int step_start_begin(struct job_step *step, struct error *error)
 {
@@ -264,16 +280,20 @@ int step_start_begin(struct job_step *step, struct error *error)
         code = step_recipe_prepare(step, &changed, input, error);
     if (code == ONWARD_OK && !build_line(step, has_recipe ? &changed : &step->record.line, &line))
         code = error_set(error, ONWARD_ERR_MEMORY, "no memory for the line of the job step");
+    const char *stored = *input ? input : getenv(INPUT_VARIABLE);
+    if (code == ONWARD_OK && step->settings->mpirun)
+        code = step_mpirun_wrap(step, stored, &line, error);
     texts_clear(&changed);
     struct child_plan plan = {.arguments = line.words.at,
                               .environment = line.environment.at,
-                              .input = CHILD_INHERIT,
-                              .output = CHILD_INHERIT,
+                              .input = stored ? CHILD_NULL : CHILD_INHERIT,
+                              .output =
+                                  step->settings->keeps_stdout ? STDERR_FILENO : CHILD_INHERIT,
                               .error_output = CHILD_INHERIT,
                               .same_group = true,
                               .keeps_ignored_signals = true};
     if (code == ONWARD_OK)
-        code = stored_input_launch(&start->launcher, plan, *input ? input : getenv(INPUT_VARIABLE),
+        code = stored_input_launch(&start->launcher, plan, step->settings->mpirun ? NULL : stored,
                                    error);
     step_line_clear(&line);
     if (code != ONWARD_OK)
@@ -311,7 +331,7 @@ void step_start_end(struct job_step *step, bool with_grace)
     double end_s = clock_now_s() + (with_grace ? step->task->settings->grace_s : 0);
     if (launcher->pid > 0 && with_grace)
         order(step, "terminate");
-    while (launcher->pid > 0 && !child_await(launcher, 0) && clock_now_s() < end_s)
+    while (launcher->pid > 0 && !step_start_has_ended(step) && clock_now_s() < end_s)
         keepers_wait(&step->task->keepers, NULL, 0, STEP_TURN_MS);
     if (step_recipe_is_used(step))
         step_recipe_judge(step);

@@ -15,4 +15,7 @@ void step_start_end(struct job_step *step, bool with_grace);
 /* Asks the keepers how many of the launcher's tasks run on their hosts. */
 void step_start_search(struct job_step *step);
 
+/* Returns whether the site's launcher has ended. One that has lost ranks then counts as killed. */
+bool step_start_has_ended(struct job_step *step);
+
 #endif

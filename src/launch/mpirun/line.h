@@ -45,6 +45,9 @@ uint32_t line_next_program(const struct mpirun_line *line, uint32_t at, const ch
 /* Returns whether an option of the placement, or its value, contains `text` in any case. */
 bool line_places_by(const struct mpirun_line *line, const char *text);
 
+/* Returns whether the line itself says where the ranks find their programs. */
+bool line_names_own_path(const struct mpirun_line *line);
+
 /* Removes an option without a value from line->passed. Returns whether it was there. */
 bool line_take_flag(struct mpirun_line *line, const char *option);
 

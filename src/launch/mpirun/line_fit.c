@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/match.h"
 #include "launch/mpirun/line.h"
 #include "launch/mpirun/trial.h"
 
@@ -28,6 +29,15 @@ bool line_take_flag(struct mpirun_line *line, const char *option)
             return true;
         }
     return false;
+}
+
+bool line_names_own_path(const struct mpirun_line *line)
+{
+    bool is_named = false;
+    for (uint32_t i = 0; i < line->passed.count; i++)
+        is_named |=
+            begins_with(line->passed.at[i], "PATH=") || strcmp(line->passed.at[i], "--prefix") == 0;
+    return is_named;
 }
 
 /* A value is a list of components, or ^ and a list of those that are excluded. */

@@ -83,8 +83,16 @@ static bool has_value(const struct mpirun_line *line, const char *option, const 
     return false;
 }
 
-/* mpirun spreads the ranks that find no slot evenly, and the rest over the first hosts. */
-static void add_slots(struct hosts *list, uint32_t workers)
+int slots_check(uint32_t slots, uint32_t ranks, struct error *error)
+{
+    return slots >= ranks ? ONWARD_OK
+                          : error_set(error, ONWARD_ERR_INPUT,
+                                      "the hosts have %u slot%s for %u ranks: expected NAME:SLOTS, "
+                                      "or --oversubscribe",
+                                      slots, slots == 1 ? "" : "s", ranks);
+}
+
+void slots_add(struct hosts *list, uint32_t workers)
 {
     for (uint32_t slots = hosts_slots(list), i = 0; slots < workers; slots++, i++)
         list->list[i % list->count].slots++;
@@ -106,7 +114,7 @@ static int fit_list(struct mpirun_line *line, char **hosts, uint32_t exact, uint
     }
     if (all_have_slots && !exact && line_places_by(line, "oversub") &&
         !line_places_by(line, "noover"))
-        add_slots(&list, workers);
+        slots_add(&list, workers);
     return write_hosts(line, &list, hosts, error);
 }
 

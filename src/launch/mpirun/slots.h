@@ -15,4 +15,9 @@ int slots_of_named_hosts(struct mpirun_line *line, char **hosts, struct error *e
 int slots_fit(struct mpirun_line *line, const struct command_settings *command, char **hosts,
               uint32_t *workers, struct error *error);
 
+/* Refuses too few slots. */
+int slots_check(uint32_t slots, uint32_t ranks, struct error *error);
+/* As mpirun does, spreads the ranks that find no slot evenly, and the rest over the first hosts. */
+void slots_add(struct hosts *list, uint32_t workers);
+
 #endif

@@ -39,7 +39,7 @@ static int load_record(const struct rundir *rundir, bool has_launcher, json_t **
         return code;
     if (has_launcher || *record.directory || task_kind_of(&record)->trains_model) {
         struct inputs *old = inputs_create(record.program, record.config);
-        for (uint32_t i = 0; i < record.argument_count; i++)
+        for (uint32_t i = task_record_find_mpirun_program(&record); i < record.argument_count; i++)
             inputs_add_text(old, record.arguments[i]);
         add_old_sums(old, rundir);
         if (old && !old->has_failed)

@@ -125,6 +125,9 @@ bool task_record_has_fixed_ranks(const struct task_record *record);
 bool rundir_has_fixed_ranks(const struct rundir *rundir);
 /* Returns whether the site's launcher starts the task's ranks. */
 bool task_record_has_job_step(const struct task_record *record);
+/* For a job step of `onward mpirun', returns the index of the program among the arguments. Else 0.
+ */
+uint32_t task_record_find_mpirun_program(const struct task_record *record);
 /* Adds record->options, which rundir_read_task leaves empty. A task need not have any. */
 int rundir_read_options(const struct rundir *rundir, struct task_record *record,
                         struct error *error);

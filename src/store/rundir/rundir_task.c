@@ -226,6 +226,17 @@ bool task_record_has_job_step(const struct task_record *record)
     return task_kind_of(record)->saves_ranks && task_record_option(record, JOB_STEP_OPTION);
 }
 
+uint32_t task_record_find_mpirun_program(const struct task_record *record)
+{
+    uint32_t at = 0;
+    if (!task_record_has_job_step(record) ||
+        strcmp(task_record_option(record, JOB_STEP_OPTION), JOB_STEP_MPIRUN) != 0)
+        return 0;
+    for (int dividers = 0; dividers < 2 && at < record->argument_count; at++)
+        dividers += !strcmp(record->arguments[at], "--");
+    return at;
+}
+
 bool rundir_has_fixed_ranks(const struct rundir *rundir)
 {
     struct task_record record = {.task = NULL};
