@@ -1,5 +1,6 @@
 include src/apps/train/import/files.mk
 include src/apps/train/data/files.mk
+include src/apps/train/verbs/files.mk
 # onward-train: the built-in trainers; include/onward.h, and the result writer of src/store. All
 # but main() is a library, which the tests link. No contraction: every compiler makes the same bits.
 # clang would warn of loops left scalar where optimization is low, as under the sanitizers.
@@ -31,7 +32,6 @@ libtrain_la_SOURCES = \
 	src/apps/train/base/product.c \
 	src/apps/train/base/product.h \
 	src/apps/train/base/product_avx2.c \
-	src/apps/train/base/product_avx512.c \
 	src/apps/train/base/product_kernel.c \
 	src/apps/train/base/product_kernel.h \
 	src/apps/train/base/product_shape.h \
@@ -42,6 +42,7 @@ libtrain_la_SOURCES = \
 	src/apps/train/base/train_config.h \
 	src/apps/train/base/train_inputs.c \
 	src/apps/train/base/train_inputs.h \
+	src/apps/train/base/train_kind.h \
 	src/apps/train/base/train_size.c \
 	src/apps/train/base/train_size.h \
 	src/apps/train/mlp/evaluate.c \
@@ -65,9 +66,7 @@ libtrain_la_SOURCES = \
 	src/apps/train/predict/predict.h \
 	src/apps/train/predict/predict_data.c \
 	src/apps/train/predict/predict_members.c \
-	src/apps/train/ridge/blocks.h \
-	src/apps/train/ridge/gram_kernel.c \
-	src/apps/train/ridge/gram_kernel.h
+	src/apps/train/ridge/blocks.h
 libridge_la_CPPFLAGS = $(libtrain_la_CPPFLAGS)
 libridge_la_CFLAGS = $(libtrain_la_CFLAGS)
 libridge_la_LIBADD = $(SCALAPACK_LIBS) $(BLAS_LIBS) $(MPI_LIBS)

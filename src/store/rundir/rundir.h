@@ -146,8 +146,8 @@ void task_record_clear(struct task_record *record);
 /* Returns where struct task_record holds this key of task.yaml, or NULL for an unknown key. */
 const struct record_field *task_record_field(const char *key);
 const struct task_kind *task_kind_of(const struct task_record *record);
-/* Returns an option's value from the arguments of such a task, or of a farm. The result is "" for
- * an option without a value, and NULL for an absent option. */
+/* Returns an option's value from the arguments of a task whose member starts commands. The result
+ * is "" for an option without a value, and NULL for an absent option. */
 const char *task_record_option(const struct task_record *record, const char *name);
 
 /* USER,...: the names or numbers of the colleagues whose tasks and requests onward acts on. */
@@ -338,8 +338,8 @@ json_t *rundir_encode_message(const struct user_message *message);
 json_t *rundir_make_event(const struct rundir *rundir, const char *event, int64_t epoch,
                           int64_t step, json_t *extra);
 int rundir_log(struct rundir *rundir, json_t *event, struct error *error);
-/* From now on each event that this handle logs is also added to the array, which it takes over. */
-void rundir_remember_events(struct rundir *rundir, json_t *unread);
+/* From now on each event that this handle logs is also kept for rundir_take_events. */
+void rundir_remember_events(struct rundir *rundir);
 /* Returns the events since the call before, which the caller releases. NULL: none are remembered.
  */
 json_t *rundir_take_events(struct rundir *rundir);
