@@ -1,12 +1,12 @@
 /* import_classes.c - see import_classes.h. */
 #include "apps/train/import/import_classes.h"
 
-#include <ctype.h>
 #include <math.h>
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <utf8proc.h>
 
 /* A class that is not an integer from 0 to IMPORT_MAX_LABEL. */
 struct other {
@@ -227,30 +227,32 @@ bool classes_find(const struct classes *classes, const struct field_style *style
     return node != NULL;
 }
 
-/* Returns the next character that counts in the comparison of names, in lower case; 0 at the
- * end. */
-static int next_letter(const char **name)
+/* Returns the name in one case and one width of its letters, without blanks and full stops. The
+ * caller frees it. NULL means that memory is short. */
+static char *fold(const char *name)
 {
-    while (**name && strchr(" .\t", **name))
-        ++*name;
-    return **name ? tolower((unsigned char)*(*name)++) : 0;
-}
-
-static bool are_alike(const char *one, const char *other)
-{
-    int letter;
-    while ((letter = next_letter(&one)) == next_letter(&other))
-        if (letter == 0)
-            return true;
-    return false;
+    char *folded = (char *)utf8proc_NFKC_Casefold((const utf8proc_uint8_t *)name), *to = folded;
+    for (const char *from = folded; from && (*to = *from) != '\0'; from++)
+        to += !strchr(" .\t", *from);
+    return folded;
 }
 
 bool classes_find_alike(const struct classes *classes, uint32_t *one, uint32_t *other)
 {
     enum { MOST_COMPARED = 1000 };
-    for (*one = 0; classes->has_text && *one < classes->count && *one < MOST_COMPARED; ++*one)
-        for (*other = *one + 1; *other < classes->count && *other < MOST_COMPARED; ++*other)
-            if (are_alike(classes->names[*one], classes->names[*other]))
-                return true;
-    return false;
+    char *folded[MOST_COMPARED];
+    uint32_t count = 0;
+    bool is_found = false;
+    for (; classes->has_text && !is_found && count < classes->count && count < MOST_COMPARED;
+         count++) {
+        folded[count] = fold(classes->names[count]);
+        for (uint32_t i = 0; !is_found && i < count; i++) {
+            is_found = folded[i] && folded[count] && !strcmp(folded[i], folded[count]);
+            *one = i;
+            *other = count;
+        }
+    }
+    while (count > 0)
+        free(folded[--count]);
+    return is_found;
 }

@@ -36,8 +36,8 @@ int classes_settle(struct classes *classes, struct error *error);
 bool classes_find(const struct classes *classes, const struct field_style *style,
                   const struct field *field, double *found);
 
-/* Finds two classes whose names differ only in case, blanks and full stops, which suggests a typing
- * error. Returns false if there is no such pair. */
+/* Finds two classes whose names differ only in case, width, blanks and full stops, which suggests a
+ * typing error. Returns false if there is no such pair. */
 bool classes_find_alike(const struct classes *classes, uint32_t *one, uint32_t *other);
 
 #endif

@@ -235,6 +235,9 @@ static const struct {
 } lines[] = {
     {"a,b,class\ncm,kg,\n1,2.5,0\n3,4.5,1\n", ":2: is passed over, as it holds the units"},
     {"a,b,class\n1,2,small\n3,4,large\n5,6,Small\n", "\"Small\" and \"small\" are two classes"},
+    {"a,b,class\n1,2,M\u00d6WE\n3,4,M\u00f6we\n",
+     "\"M\u00d6WE\" and \"M\u00f6we\" are two classes"},
+    {"a,b,class\n1,2,ok\n3,4,\uff4f\uff4b\n", "\"ok\" and \"\uff4f\uff4b\" are two classes"},
     {"a,b,c\n5.5,yes,0\n3.5,no,0\n", "1 class: all samples have the same"},
     {"a,b,class\n1,2,New York\n3,4,York\n5,6,new york.\n",
      "\"New York\" and \"new york.\" are two"},
