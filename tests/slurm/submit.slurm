@@ -23,7 +23,7 @@ refused 'sbatch: ' -p nowhere -- run true
 
 onward_at_login submit --print -N 3 --comment "'two words'" -- run --task printed "'a b'" >"$work/printed"
 for line in '#SBATCH --no-kill' '#SBATCH --requeue' '#SBATCH --open-mode=append' '#SBATCH --signal=B:TERM@' \
-    '#SBATCH -N 3' "#SBATCH --comment 'two words'" "exec onward run --requeue --task printed 'a b'"; do
+    '#SBATCH -N 3' "#SBATCH --comment 'two words'" "exec onward run --task printed 'a b'"; do
     grep -qF -e "$line" "$work/printed" || fail "no '$line' in: $(cat "$work/printed")"
 done
 

@@ -2,12 +2,36 @@
 #include "cli/verbs/step_task.h"
 
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/job_step.h"
 #include "cli/base/options.h"
 #include "cli/verbs/new_task.h"
 #include "launch/job_step/step_line.h"
+#include "launch/recipe/recipe_find.h"
+
+enum { KEY_RECIPE = 0x7100, KEY_NO_RECIPE };
+
+static const struct argp_option recipe_table[] = {
+    {"recipe", KEY_RECIPE, "NAME", 0,
+     "how the code stops and goes on from its own restart files: a recipe's name or file", 0},
+    {"no-recipe", KEY_NO_RECIPE, NULL, 0, "use no recipe, even if one fits the command", 0},
+    {NULL, 0, NULL, 0, NULL, 0}};
+
+static error_t parse_recipe(int key, char *text, struct argp_state *state)
+{
+    (void)state;
+    if (key != KEY_RECIPE && key != KEY_NO_RECIPE)
+        return ARGP_ERR_UNKNOWN;
+    if (key == KEY_RECIPE && !*text)
+        options_refuse("--recipe: expected a recipe's name or file");
+    if (setenv(RECIPE_VARIABLE, key == KEY_RECIPE ? text : RECIPE_NONE, 1) != 0)
+        options_refuse("--recipe: out of memory");
+    return 0;
+}
+
+const struct argp recipe_argp = {.options = recipe_table, .parser = parse_recipe};
 
 /* A task is named after its script, which may stand inside of a shell's command. */
 static const char *find_name(const struct site_launcher *launcher, const struct texts *line)

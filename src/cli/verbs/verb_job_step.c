@@ -14,19 +14,15 @@
 #include "launch/batch/batch.h"
 #include "launch/job_step/step_line.h"
 #include "launch/programs/find.h"
-#include "launch/recipe/recipe_find.h"
 
-enum { KEY_RECIPE = 0x7100, KEY_NO_RECIPE, KEY_ELASTIC };
+enum { KEY_ELASTIC = 0x7102 };
 
 /* srun has a --wait of its own. Its --quiet means the same as onward's, so both get it. */
 /* clang-format off */
 #define SHARED_OPTIONS \
     OPTIONS_FIRST("task checkpoint no-requeue recipe no-recipe"), \
     OPTIONS_WITHOUT("steps workers min max spares verify replace recovery hosts hostfile agent " \
-                    "wait json detach grow give-back by-cpus"), \
-    {"recipe", KEY_RECIPE, "NAME", 0, \
-     "how the code stops and goes on from its own restart files: a recipe's name or file", 0}, \
-    {"no-recipe", KEY_NO_RECIPE, NULL, 0, "use no recipe, even if one fits the command", 0}
+                    "wait json detach grow give-back by-cpus")
 /* clang-format on */
 
 static const struct argp_option option_table[] = {SHARED_OPTIONS, {NULL, 0, NULL, 0, NULL, 0}};
@@ -42,22 +38,17 @@ static const struct argp_option srun_table[] = {
 
 static error_t parse_option(int key, char *text, struct argp_state *state)
 {
+    (void)text;
     if (key == ARGP_KEY_INIT)
         state->child_inputs[0] = state->input;
-    else if (key == KEY_ELASTIC) /* Only a line without a command, or with ONWARD_OFF, gets here. */
-        return 0;
-    else if (key != KEY_RECIPE && key != KEY_NO_RECIPE)
-        return ARGP_ERR_UNKNOWN;
-    else if (key == KEY_RECIPE && !*text)
-        options_refuse("--recipe: expected a recipe's name or file");
-    else if (setenv(RECIPE_VARIABLE, key == KEY_RECIPE ? text : RECIPE_NONE, 1) != 0)
-        options_refuse("--recipe: out of memory");
-    return 0;
+    /* Only a line without a command, or with ONWARD_OFF, has --elastic here. */
+    return key == ARGP_KEY_INIT || key == KEY_ELASTIC ? 0 : ARGP_ERR_UNKNOWN;
 }
 
 extern const struct verb verb_hydra, verb_ibrun, verb_srun;
 
-static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
+static const struct argp_child children[] = {
+    {.argp = &launch_argp}, {.argp = &recipe_argp}, {.argp = NULL}};
 
 /* `first` is the line's first word, or NULL if the line follows onward's options. */
 static int run_line(const struct argp *argp, const char *title, const char *row, const char *first,
@@ -91,7 +82,6 @@ static int run_line(const struct argp *argp, const char *title, const char *row,
     const char *nodes = step_line_find_nodes(site_launcher_find(row), &line, &is_file);
     if (nodes && !batch_now() && strcmp(row, "srun") != 0) /* Only the line knows the hosts. */
         launch_read_hosts(&launch, is_file ? "--hostfile" : "--hosts", nodes);
-    launch.requeues_by_default = true;
     struct task_record record = step_task(&launch, row, &line);
     int exit_code = start_task(&launch, &record, false);
     launch_options_clear(&launch);

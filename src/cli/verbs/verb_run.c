@@ -1,6 +1,7 @@
 /* verb_run.c - onward run and onward mpirun, which differ only in their names. They take mpirun's
  * command line, and supervise a program until its task is complete. Without --plain or --elastic,
- * the program's file shows whether it uses libonward (library_use.h). */
+ * the program's file shows whether it uses libonward (library_use.h). Most other programs run as a
+ * job step. */
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
@@ -232,7 +233,7 @@ static const struct argp_option option_table[] = {
     {"ranks", KEY_RANKS, "R|auto", 0,
      "train an unchanged script of Hugging Face or Lightning as R processes of torchrun would", 0},
     {"plain", KEY_PLAIN, NULL, 0,
-     "PROGRAM does not use libonward (default: as its file and libraries tell)", 0},
+     "PROGRAM has nothing that onward could save (default: as its file and libraries tell)", 0},
     {"elastic", KEY_ELASTIC, NULL, 0, "PROGRAM uses libonward, or starts one that does", 0},
     {"restart-cmd", KEY_RESTART_COMMAND, "CMD", 0,
      "plain: after a restart or a resume run CMD by the shell in place of PROGRAM", 0},
@@ -244,13 +245,14 @@ static const struct argp_option option_table[] = {
      "plain: these exit statuses of PROGRAM end the task at once", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp_child children[] = {
-    {.argp = &launch_argp}, {.argp = &mpirun_argp}, {.argp = NULL}};
+    {.argp = &launch_argp}, {.argp = &mpirun_argp}, {.argp = &recipe_argp}, {.argp = NULL}};
 static const struct argp run_argp = {
     .options = option_table,
     .parser = parse_run,
     .args_doc = "PROGRAM [ARGUMENT...] [: -n N PROGRAM [ARGUMENT...]]...",
     .doc = "Runs PROGRAM under mpirun, and keeps it going until its task is complete: one that "
-           "uses libonward from the newest step, any other (plain) from its own restart files.",
+           "uses libonward, or trains with PyTorch, from its newest state, and any other by a "
+           "recipe or from its own restart files.",
     .children = children,
 };
 
@@ -374,7 +376,6 @@ static struct task_record make_step_record(struct run_input *input)
     texts_add(&line, "--");
     texts_add_all(&line, input->line.programs.at);
     launch->workers = launch->min_workers = 0;
-    launch->requeues_by_default = !launch->requeue;
     struct task_record record = step_task(launch, JOB_STEP_MPIRUN, &line);
     job_line_find(launch, &record, false);
     return record;
@@ -487,7 +488,6 @@ int verb_run_on_step(int argc, char **argv, const char *hosts)
     launch_options_init(&input.launch);
     input.launch.hosts.of_job = hosts;
     mpirun_arguments_parse(&run_argp, argc, argv, &input, &input.launch, &input.line);
-    input.launch.requeues_by_default = hosts != NULL;
     int exit_code = find_kind(&input, &error) == ONWARD_OK ? start_run(&input) : say_error(&error);
     line_clear(&input.line);
     launch_options_clear(&input.launch);

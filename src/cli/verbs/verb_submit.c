@@ -253,7 +253,7 @@ static void write_command(FILE *script, const struct submit_input *input, const 
         putc(' ', script);
         write_word(script, input->join.task);
     } else {
-        fprintf(script, " %s --requeue", input->words[0]);
+        fprintf(script, " %s", input->words[0]);
         if (input->grows)
             fprintf(script, " --grow %u-%u", input->nodes.least, input->nodes.most);
         if ((input->system->script->names_task || input->grows) &&

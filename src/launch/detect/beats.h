@@ -65,8 +65,8 @@ void beats_begin(struct beats *beats, int64_t incarnation);
 /* A worker of this incarnation serves several ranks, so even the only one is no lone worker. */
 void beats_note_several_ranks(struct beats *beats);
 
-/* A rank has given up after it had waited so long in a collective. Its worker stays in the library.
- */
+/* A rank has aborted after it had waited for waited_s in a collective. The culprit is then a rank
+ * that has not waited. */
 void beats_note_timeout(struct beats *beats, double waited_s, double now_s);
 
 /* Shortens the limit for a hanging worker, regardless of hang_s. This is for a task that was asked

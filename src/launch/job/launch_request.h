@@ -52,9 +52,6 @@ struct launch_options {
     struct launch_inputs inputs;
     struct launch_hooks hooks;
     bool requeue, no_requeue, detaches, by_cpus, quiet, json;
-    /* A verb sets this to get --requeue in each batch job, unless --no-requeue is given. The verbs
-     * of earlier releases do not: their job scripts may read the exit status 75. */
-    bool requeues_by_default;
     char *const *plain_command; /* A verb sets this if the command can run without onward. */
     bool only_failed;           /* resume: commands that failed run again */
 };

@@ -24,7 +24,6 @@
 enum { MOST_FILES = 10000, MOST_DEPTH = 2 };
 
 static const char budget_file[] = "requeues.json";
-static bool ends_with_job; /* The user has not chosen, and this verb does not requeue by itself. */
 /* A task that has less time before the warning would only start and stop. */
 static const double least_run_s = 20, others_limit_s = 120, kill_limit_s = 30, look_s = 0.1,
                     patient_look_s = 5;
@@ -65,15 +64,17 @@ void next_job_prepare(struct launch_options *options, struct task_record *record
     if (!batch || !batch->find_job(&job))
         return;
     begin_s = clock_since_1970_s();
-    options->requeue |= options->requeues_by_default && !options->no_requeue && !job.is_interactive;
+    /* A successor gets --requeue if its predecessor had that, also by default. */
+    bool is_successor = getenv(SUCCESSOR_VARIABLE) != NULL;
+    settings->job.repeats_blindly = options->requeue && !is_successor;
+    options->requeue |=
+        !options->no_requeue && !options->detaches && !job.is_interactive && !is_successor;
     if (settings->job.nodes.most > 0)
         return;
     settings->job.requeues = options->requeue;
     settings->job.follows_limit = settings->end_time_s <= 0;
     if (settings->job.follows_limit)
         settings->end_time_s = batch->end_time_s();
-    ends_with_job = !options->requeue && !options->no_requeue && !options->quiet &&
-                    !job.is_interactive && !getenv(SUCCESSOR_VARIABLE);
     if (!options->requeue)
         return;
     if (options->hosts.wait_s <
@@ -81,7 +82,7 @@ void next_job_prepare(struct launch_options *options, struct task_record *record
         record->lost_hosts.wait_s = 0;
     if (!options->detaches)
         job_script_find(job.script_pid);
-    if (batch->prepare_requeue && !getenv(SUCCESSOR_VARIABLE))
+    if (batch->prepare_requeue && !is_successor)
         batch->prepare_requeue();
     settings->job.ends_with_host = batch->ends_with_host && batch->ends_with_host();
     if (job_script_waits() && !job_script_hold() && settings->job.follows_limit)
@@ -95,9 +96,6 @@ void next_job_warn(const struct task_record *record)
     bool has_spare = task_record_has_fixed_ranks(record) && strchr(record->hosts, ',') &&
                      hosts_text_slots(record->hosts, 0, &slots, NULL) == ONWARD_OK &&
                      slots > record->workers;
-    if (ends_with_job)
-        say("at the job's time limit this task stops with status 75. Add --requeue to go on in a "
-            "new allocation, as `onward srun' does");
     /* A job step shows its nodes later (launch/job_step/job_step.c). */
     if (has_spare && !task_record_has_job_step(record) && batch && batch->check_spare)
         batch->check_spare();
@@ -344,7 +342,7 @@ void next_job_forgo(const struct launch_options *options, const struct rundir *r
         await_other_lines(rundir, true);
         ends_script = true;
     }
-    ends_script |= is_stopped && options->requeues_by_default;
+    ends_script |= is_stopped;
 }
 
 /* Two lines that end together must not wait for each other, so each notes its end first. */

@@ -137,6 +137,7 @@ int step_mpirun_wrap(const struct job_step *step, const char *input, struct step
     struct hosts hosts = {.list = calloc(allotment->places.count, sizeof *hosts.list)};
     struct texts options = {.at = NULL}, program = {.at = NULL};
     char **words = NULL, reports[PATH_MAX];
+    texts_set(&line->environment, "ONWARD_TASK", "%s", allotment->places.task);
     texts_set(&line->environment, "ONWARD_START", "%d", step->start_count + 1);
     give_input(mpirun->line.input ? mpirun->line.input : "0", input, line, &options);
     export_variables(step, line, &options);

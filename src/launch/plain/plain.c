@@ -91,10 +91,21 @@ int plain_open(struct plain *plain, struct error *error)
     return code == ONWARD_OK ? exclude_older_files(plain, error) : code;
 }
 
+/* Nothing shows whether a program finds its restart files by itself, so the user has to say so. */
+static bool may_begin_anew(const struct plain *plain, int64_t newest_ns)
+{
+    const struct plain_settings *settings = plain->settings;
+    return plain->opened && newest_ns == 0 && !*settings->restart_file &&
+           !*settings->restart_command && !*settings->done_file && !*settings->final_statuses;
+}
+
 void plain_close(struct plain *plain)
 {
     if (plain->settings && restart_file_newest_ns(&plain->files) > plain->newest_ns)
         plain->task->result->has_restart_file = true;
+    if (plain->settings && !plain->task->settings->job.repeats_blindly &&
+        may_begin_anew(plain, restart_file_newest_ns(&plain->files)))
+        plain->task->result->cannot_go_on = true;
     ranks_clear(&plain->ranks);
 }
 
@@ -405,14 +416,6 @@ static bool has_rewritten_dump(const struct plain *plain)
     char sum[sizeof plain->newest_sum];
     restart_file_newest_sum(&plain->files, sum, sizeof sum);
     return *sum && !strcmp(sum, plain->newest_sum);
-}
-
-/* Nothing shows whether a program finds its restart files by itself, so the user has to say so. */
-static bool may_begin_anew(const struct plain *plain, int64_t newest_ns)
-{
-    const struct plain_settings *settings = plain->settings;
-    return plain->opened && newest_ns == 0 && !*settings->restart_file &&
-           !*settings->restart_command && !*settings->done_file && !*settings->final_statuses;
 }
 
 int64_t plain_account(struct plain *plain, double down_s, bool has_lost_host)

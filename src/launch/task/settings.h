@@ -51,6 +51,8 @@ struct supervise_settings {
         bool give_back;          /* hosts that are drained go back to Slurm */
         struct node_range nodes; /* of --grow */
         bool requeues;           /* A stop leads to the job's next allocation. */
+        bool repeats_blindly;    /* The user has typed --requeue, so even a program without restart
+                                    files runs again. */
         bool is_requeued;        /* An earlier allocation has run the job's script. */
         bool follows_limit;      /* end_time_s is the job's limit, which may change, */
         double lead_s;           /* less this time. */

@@ -56,7 +56,7 @@ def _study(code: Any, f_lasti: int) -> Tuple[bool, bool, Dict[str, bool]]:
 
 
 def _is_watcher(frames: List[Any], is_copied: Callable[[Any], Any]) -> bool:
-    """A new start has the same thread. Its files and the script's variables come back by themselves."""
+    """Whether the thread has no state of its own, so that its twin in a new start can take its place."""
     own = _own(frames)
     if any(each.f_code.co_filename != threading.__file__ for each in frames if each not in own):
         return False

@@ -45,7 +45,7 @@ done
 answers 2 'checkpoint: u: expected' checkpoint t u
 answers 2 'the nearest is `onward farm'"'" help fram
 "$onward" submit --print -N 2 -- mpirun -np 4 ./heat 100 >"$work/out" 2>&1
-grep -q '^exec .*onward mpirun --requeue.* -np 4 ./heat 100$' "$work/out" || fail "submit: expected the line of mpirun"
+grep -q '^exec .*onward mpirun .*-np 4 ./heat 100$' "$work/out" || fail "submit: expected the line of mpirun"
 
 mkdir "$work/bin"
 PATH=$work/bin "$onward" help drain >"$work/out" 2>&1 || fail "help without man: exit status $?"

@@ -27,7 +27,7 @@ printf '%s\n' "$@" >submitted; env >submitted.env; echo 8
 END
 # work ARGUMENT...: notes its start. If a file `stop.ARGUMENT' is there, the job script gets Slurm's warning instead.
 stand_in work <<'END'
-echo "$*${SEED:+ $SEED}" >>"$STORY/runs"
+echo "$*${SEED:+ $SEED}" >>"$STORY/runs.lock"
 rm "$STORY/stop.$1${SEED:-}" 2>/dev/null || exit 0
 kill -TERM "$(cat "$STORY/pid")"; exec sleep 600
 END
@@ -38,13 +38,13 @@ fail() { failures=$((failures + 1)); echo "FAIL: $story: $*"; sed 's/^/    /' ou
 allocate() {
     id=$1 count=$2 starts=$((starts + 1))
     shift 2
-    : >runs
-    touch -d '1 minute ago' runs requeues
+    : >runs.lock
+    touch -d '1 minute ago' runs.lock requeues
     env SLURM_JOB_ID="$id" SLURM_RESTART_COUNT="$count" SLURM_JOB_START_TIME=$(($(date +%s) - starts)) SLURM_JOB_NODELIST=localhost \
         SLURM_SUBMIT_DIR="$PWD" SLURM_JOB_NAME=job ENVIRONMENT=BATCH "$@" timeout 120 setsid -w \
         sh -c 'echo $$ >pid; touch -d "1 minute ago" pid; export SLURM_TASK_PID=$$; exec sh "$PWD/slurm_script" "an argument"' >out 2>&1 </dev/null
 }
-ran() { [ "$(paste -sd, runs)" = "$1" ] || fail "ran '$(paste -sd, runs)', expected '$1'"; }
+ran() { [ "$(paste -sd, runs.lock)" = "$1" ] || fail "ran '$(paste -sd, runs.lock)', expected '$1'"; }
 says() { grep -q -- "$1" out || fail "expected to hear: $1"; }
 requeued() { [ "$(cat requeues 2>/dev/null | wc -l)" = "$1" ] || fail "expected $1 requeues"; }
 line='onward mpirun --requeue -n 1 work'
@@ -53,7 +53,7 @@ story pipeline <<END
 trap 'echo trap' TERM
 for step in same same; do $line \$step; done
 mkdir -p sub && (cd sub && $line last --port \$\$)
-echo after >>runs
+echo after >>runs.lock
 END
 touch stop.last
 allocate 7 0; ran "same,same,last --port $(cat pid)"; requeued 1
@@ -61,12 +61,15 @@ allocate 7 1; ran "last --port $(cat pid),after"; says 'passed over'; says 'task
 story=reused
 allocate 7 0; ran "same,same,last --port $(cat pid),after"
 
-# A verb that does not requeue by itself says so, unless the user has chosen.
-story unchosen <<END
-onward mpirun -n 1 work a; onward mpirun --no-requeue -n 1 work b; $line c
+# Each verb requeues by default, unless the program would begin anew on top of its outputs.
+for case in '1 mpirun -n 1 --restart-file state' '1 gang --standalone --no-python' '1 exec' '0 mpirun -n 1' '0 run -n 1 --plain' \
+    '0 mpirun -n 1 --restart-file state --no-requeue'; do
+    story "unchosen$starts" <<END
+exec onward ${case#? } work a
 END
-allocate 7 0; ran a,b,c
-[ "$(grep -c 'Add --requeue' out)" = 1 ] || fail "expected one line about --requeue"
+    touch stop.a
+    allocate 7 0; ran a; requeued "${case%% *}"
+done
 
 # The script skips what it has done, and its lines differ only in a variable.
 story skipping <<END
@@ -78,13 +81,13 @@ allocate 7 1; ran 'a 2,a 3'; says 'task work-7-2 goes on'; says 'work-7-3 is new
 
 # Parallel lines come in another order. The second one runs on when the first is stopped, and must be stopped too.
 stand_in slow <<'END'
-echo "$SEED $ONWARD_TASK" >>"$STORY/runs"; [ -e "$STORY/hurry" ] || exec sleep 600
+echo "$SEED $ONWARD_TASK" >>"$STORY/runs.lock"; [ -e "$STORY/hurry" ] || exec sleep 600
 END
 story parallel <<END
 [ -e hurry ] && order='2 1' || order='1 2'
-for seed in \$order; do SEED=\$seed onward mpirun --requeue -n 1 slow & until grep -q "^\$seed" runs; do sleep 0.1; done; done
+for seed in \$order; do SEED=\$seed onward mpirun --requeue -n 1 slow & until grep -q "^\$seed" runs.lock; do sleep 0.1; done; done
 [ -e hurry ] || kill -TERM \$!
-wait; echo after >>runs
+wait; echo after >>runs.lock
 END
 allocate 7 0; ran '1 slow-7,2 slow-7-2'; requeued 1; says 'task slow-7 stopped'
 touch hurry
@@ -94,7 +97,7 @@ allocate 7 1; ran '2 slow-7-2,1 slow-7,after'
 story background <<END
 for turn in 1 2 3 4 5 6 7 8; do onward mpirun --requeue -n 1 true & wait; done
 onward mpirun --requeue -n 1 sh -c 'kill -STOP \$0; sleep 0.3; kill -CONT \$0' \$\$
-echo after >>runs
+echo after >>runs.lock
 END
 allocate 7 0; ran after
 
@@ -122,7 +125,7 @@ END
 for count in 0 1 2; do allocate 7 $count; done
 says 'saved nothing new in 3 allocations'; requeued 2
 
-# Without --requeue a script reads the exit status, and a chain goes on with the task.
+# Without a requeue a script reads the exit status, and a chain goes on with the task.
 story chain <<END
 exec onward mpirun -n 1 work a
 END

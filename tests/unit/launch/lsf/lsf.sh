@@ -13,7 +13,7 @@ says 'job 17 is submitted'
 script_has '^#BSUB -J python3$'
 script_has '^#BSUB -R span.ptile=1.$'
 script_has '^#BSUB -env .*LSB_DJOB_RTASK_GONE_ACTION=IGNORE_TASKCRASH'
-script_has 'gang --requeue -- python3 train.py$'
+script_has 'gang -- python3 train.py$'
 
 stand_in blaunch <<END
 exec "$agent" -x "\$@"

@@ -13,7 +13,7 @@ submitted -l select=2:mpiprocs=1 -l walltime=10 -- train mnist.yaml
 says 'job 17.pbs01 is submitted'
 script_has '^#PBS -N mnist$'
 script_has '^#PBS -l select=2:mpiprocs=1$'
-script_has 'train --requeue --task mnist-[0-9-]* mnist.yaml$'
+script_has 'train --task mnist-[0-9-]* mnist.yaml$'
 script_has '^#PBS -V$'
 
 # Any word gives a name that PBS takes, and no word becomes a line of the script.
