@@ -101,7 +101,7 @@ ROW(SPAWN_UNJOINED, LOG_ONLY, "$1 spawned workers $2", NULL)
 ROW(SPARE_MEMBERS, LOG_ONLY, "$1 members stay spare: there are fewer subtasks, or a lower --max, than workers", NULL)
 
 /* the end */
-ROW(END_TIME, NEWS, "$1 s are left of the time of the job (--end-time): a checkpoint, and then the end", NULL)
+ROW(END_TIME, NEWS, "$1 s are left of the time limit, so the task saves its state and stops", NULL)
 ROW(SAVING_START, NEWS, "the task cannot go on: mpirun starts once more, so that its programs save their step",
     "the task cannot go on: onward saves the newest step")
 ROW(ALL_ENDED, WARNING, "all members ended in order", "all ranks ended in order")

@@ -37,7 +37,7 @@ END
 }
 
 lose script n0 '#SBATCH --no-kill' ''
-grep -q 'the line is passed over' "$work/script.log" || fail "the successor has not completed the line"
+grep -q 'it is skipped' "$work/script.log" || fail "the successor has not completed the line"
 ! grep 'warning.*no-kill' "$work/script.log" || fail "a needless warning"
 lose killed n1 '' ''
 grep -q "warning: the job script has no .#SBATCH --no-kill" "$work/killed.log" || fail "no warning"

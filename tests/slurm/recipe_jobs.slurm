@@ -54,7 +54,7 @@ END
     warn_job gmx_mpi
     at_once "$job"
     job_ends 400 "$job" COMPLETED 0:0
-    must_say 'the line is passed over' && must_say 'goes on from second.cpt'
+    must_say 'it is skipped' && must_say 'goes on from second.cpt'
     [ "$(cksum first.gro ./*.tpr)" = "$sums" ] || fail "the files are not those that the stages began with"
 }
 

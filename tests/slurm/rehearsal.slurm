@@ -44,4 +44,4 @@ rehearse seed <<'END'
 onward exec ./fit --seed "s$SLURM_RESTART_COUNT"
 END
 job_ends 120 "$job" COMPLETED 0:0
-logs seed 'begins at step 0: the unfinished task .* had s where this line has s1'
+logs seed 'begins at step 0: the unfinished task .* had s where this command has s1'

@@ -15,7 +15,7 @@ await_step 60 limit 20
 at_login onward status limit | grep -q '^stops  *in .*before the job.s time is over' || fail "no end is known"
 ends_in 20 "$job"
 stopped_well limit
-told limit 's are left of the time of the job' || fail "not for the end of the time"
+told limit 's are left of the time limit' || fail "not for the end of the time"
 texts limit | grep -q '[1-9][0-9]* s are left of the time' || fail "it has stopped only after the end"
 await 60 is_pending "$job"
 at_login scontrol update NodeName=n2 State=DRAIN Reason=test

@@ -19,7 +19,7 @@ exec onward run --task $trainer --requeue -- '$python' '$program' '$work/$traine
 END
     await_step 120 $trainer 2
     ends_in 40 "$job"
-    await 120 told "$trainer" 's are left of the time of the job'
+    await 120 told "$trainer" 's are left of the time limit'
     stopped_well $trainer
     await 60 is_pending "$job"
     at_login scontrol update "JobId=$job" TimeLimit=10

@@ -174,9 +174,9 @@ static void tell_limits(const struct script_drill *drill)
     const struct {
         bool is_missed;
         const char *text;
-    } limits[] = {{!plan->has_epoch, "an epoch's end before the copy"},
-                  {plan->has_epoch && !plan->has_later_epoch, "an epoch's end after the copy"},
-                  {!plan->has_evaluation, "an evaluation before the copy"},
+    } limits[] = {{!plan->has_epoch, "a restore behind the first epoch"},
+                  {plan->has_epoch && !plan->has_later_epoch, "an epoch's end behind the restore"},
+                  {!plan->has_evaluation, "a restore behind an evaluation"},
                   {!drill->restored.was_stopped, "a stop"},
                   {plan->last > 0, "the script's end"}};
     int count = 0;

@@ -18,6 +18,11 @@ int standing_open(const struct task_options *options, struct rundir **rundir, st
     int code = rundir_base(options->directory, base, sizeof base, error);
     if (code == ONWARD_OK)
         code = rundir_open(base, options->task, NULL, rundir, error);
+    if (code == ONWARD_ERR_NOT_FOUND && !options->task[strspn(options->task, "0123456789_")])
+        return error_set(error, code,
+                         "job %s has begun no task in %s so far. A job that waits in the queue "
+                         "begins its task when it starts",
+                         options->task, base);
     if (code == ONWARD_ERR_NOT_FOUND)
         return error_set(error, code, "no task %s in %s", options->task, base);
     return code;

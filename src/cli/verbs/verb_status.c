@@ -87,13 +87,12 @@ static void print_checkpoints(const struct run_status *status, bool owned)
     printf("%-12s in %s, before the job's time is over\n", "stops", text);
 }
 
-static void print_flight(const char *level, const struct run_flight *flight, const char *end)
+static void print_flight(const char *what, const struct run_flight *flight)
 {
+    char size[PROGRESS_SIZE_BYTES];
     if (flight->bytes > 0)
-        printf("%s: step %lld, %llu bytes%s", level, (long long)flight->step,
-               (unsigned long long)flight->bytes, end);
-    else
-        printf("%s: none%s", level, end);
+        printf("%-12s step %lld, %s, %s\n", "saving", (long long)flight->step,
+               progress_bytes(flight->bytes, size), what);
 }
 
 static void print_loss(const char *cause, uint32_t steps, double steps_per_s)
@@ -134,9 +133,8 @@ static void print_running(const struct run_status *status, bool has_fixed_ranks,
         print_loss(", a failed host", status->at_risk.host_steps, status->pace.steps_per_s);
         printf("\n");
     }
-    printf("%-12s ", "in flight");
-    print_flight("partner", &status->in_flight.partner, "; ");
-    print_flight("shared", &status->in_flight.shared, "\n");
+    print_flight("to the memory of another host", &status->in_flight.partner);
+    print_flight("to a checkpoint", &status->in_flight.shared);
     if (!has_fixed_ranks)
         printf("%-12s process %lld on %s\n", "controller", (long long)status->pid, status->host);
     if (status->pace.eta_s >= 0) {

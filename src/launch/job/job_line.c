@@ -106,7 +106,7 @@ static void use_labels(struct search *search)
             const char *word = json_string_value(json_array_get(words, i));
             char *text = line_replace_label(word, is, json_string_value(kept));
             if (text && strcmp(text, word) != 0) {
-                say("this line gets %s in place of %s, as an earlier line did",
+                say("this command gets %s in place of %s, as an earlier one did",
                     json_string_value(kept), is);
                 json_array_set_new(words, i, json_string(text));
                 decision.words = words;
@@ -166,7 +166,7 @@ static bool has_other_inputs(struct search *search, const struct candidate *cand
                                           .changes = "the job script has made one of them anew"};
     if (!verdict.is_changed && candidate->is_complete &&
         !job_outputs_hold(search->options, &decision.line.book, may_keep, rundir, &reason)) {
-        snprintf(search->repeat, sizeof search->repeat, "task %s has run this line, but %s",
+        snprintf(search->repeat, sizeof search->repeat, "task %s has run this command, but %s",
                  event_text(candidate->entry, "task"), reason.text);
         return true;
     }
@@ -342,9 +342,9 @@ static void take(struct search *search, const struct candidate *found)
     decision.line.is_passed_over = found->is_complete && !found->has_other_inputs;
     decision.line.replaced = (int)event_number(found->entry, "replaced");
     if (!search->options->task)
-        say(found->is_complete ? "job %s has completed this line before, as task %s: the line is "
-                                 "passed over"
-                               : "job %s has begun this line before: task %s goes on",
+        say(found->is_complete
+                ? "an earlier start of job %s has completed this command, as task %s: it is skipped"
+                : "an earlier start of job %s has begun this command: task %s goes on",
             event_text(found->entry, "job"), task);
     tell_words(task, json_object_get(found->entry, "words"), json_object_get(search->own, "words"),
                found->words);
@@ -428,7 +428,7 @@ static int begin_task(struct search *search, struct error *error)
             code = add_own(search, task, true, error);
     }
     if (*search->repeat)
-        say("%s: the line runs again", search->repeat);
+        say("%s: the command runs again", search->repeat);
     else if (*search->reason)
         say("warning: task %s is new, and begins at step 0: %s", task, search->reason);
     else if (decision.line.book.continues)
@@ -591,7 +591,7 @@ const struct job_line *job_line_find(const struct launch_options *options,
     struct error error;
     bool is_free = batch_now() && !getenv(SUCCESSOR_VARIABLE) && !options->supervise.job.nodes.most;
     if (!decision.is_made && is_free && decide(&search, again, &error) != ONWARD_OK)
-        say("warning: a later start of the job may not find this line's task: %s", error.text);
+        say("warning: a later start of the job may not find this command's task: %s", error.text);
     for (size_t i = 0; search.own && i < json_array_size(decision.words); i++)
         if (json_equal(json_array_get(decision.words, i),
                        json_array_get(search.typed, i))) /* A verb may still change that word. */

@@ -232,8 +232,9 @@ static int restore_on_node(const char *agent, const char *host, int index, struc
                               node_limit_s, &result, error);
     free(command);
     if (code == ONWARD_OK && result.exit_status != 0)
-        return error_set(error, ONWARD_ERR_IO, "the line's outputs cannot be put back on %.80s: %s",
-                         host, result.error_line);
+        return error_set(error, ONWARD_ERR_IO,
+                         "the command's outputs cannot be put back on %.80s: %s", host,
+                         result.error_line);
     if (code == ONWARD_OK)
         fputs(result.output, stderr);
     return code;
@@ -272,7 +273,7 @@ static void list_named_paths(const struct task_record *record)
             fprintf(list, "%c%s/%s%c", WRITTEN_AMONG, *word == '/' ? "" : here, word, 0);
     }
     if (!list || (fprintf(list, "%c%s%c", WRITTEN_PERHAPS, here, 0) < 0) + (fclose(list) != 0))
-        say("warning: the line's outputs are not kept for the next allocation: %s",
+        say("warning: the command's outputs are not kept for the next allocation: %s",
             strerror(errno));
 }
 

@@ -210,7 +210,7 @@ static json_t *match(const json_t *was, const json_t *is, const json_t *evidence
         matches = one && other &&
                   add_word(words, line_match_word(&origins, name_word(new, i), one, other));
         if (!matches && difference)
-            words_add(difference, "%.200s where this line has %.200s", one ? one : "nothing",
+            words_add(difference, "%.200s where this command has %.200s", one ? one : "nothing",
                       other ? other : "nothing");
         free(one);
         free(other);

@@ -406,10 +406,11 @@ static void refuse_report(struct job_step *step, enum report_verdict verdict, co
                  program, step->record.layout.rank_count);
         end_incarnation(step, JOB_STEP_END, text);
     } else if (step->start.roll.is_complete) {
-        snprintf(text, sizeof text,
-                 "%.100s is a second training in this job step, and is not saved: give it a line "
-                 "of its own",
-                 program);
+        snprintf(
+            text, sizeof text,
+            "%.100s is a second training in this job step, and is not saved: give it a command "
+            "of its own",
+            program);
         if (!step->start.has_told_nothing)
             warn_of_unsaved(step, text);
         step->start.has_told_nothing = true;
@@ -418,8 +419,9 @@ static void refuse_report(struct job_step *step, enum report_verdict verdict, co
                  JOB_STEP_MAX_RANKS);
         decline(step, text);
     } else {
-        decline(step, "several of its processes train as the same rank. Give each training a line "
-                      "of its own");
+        decline(step,
+                "several of its processes train as the same rank. Give each training a command "
+                "of its own");
     }
 }
 
@@ -609,7 +611,7 @@ void job_step_interrupt(struct job_step *step)
     if (step->start.launcher.pid > 0 && has_used_its_time(step)) {
         step->wish = JOB_STEP_TIMED_OUT;
         snprintf(step->task->cut_off, sizeof step->task->cut_off,
-                 "the job step has reached the time limit of its own line");
+                 "the job step has reached the time limit of its own command");
     }
     if (step->settings && (step->start.is_answered || step->start.launcher.ended))
         step_start_end(step, false);

@@ -36,7 +36,7 @@ static void bar_doubted(struct job_step *step)
         nodes->is_barred[host] = true;
         snprintf(
             text, sizeof text,
-            "the line fails with the spare %.80s, which may lack files that the job script has "
+            "the command fails with the spare %.80s, which may lack files that the job script has "
             "put on the other nodes: this allocation does not use it again",
             step->task->places->list[host].host.name);
         task_warn(step->task, text);
@@ -84,9 +84,8 @@ static bool take_spares(struct job_step *step, const struct batch_steps *others)
     if (!layout_choose_nodes(layout, is_free, count)) {
         if (!layout_choose_nodes(layout, is_fit, count))
             return false;
-        task_say(
-            step->task,
-            "onward: the job has no free node, so the line waits for room beside its other steps");
+        task_say(step->task,
+                 "onward: the job has no free node, so the command waits beside its other steps");
     }
     for (uint32_t i = 0; i < layout->node_count; i++)
         has_new |= is_new[layout->nodes[i]] = !was_own[layout->nodes[i]];

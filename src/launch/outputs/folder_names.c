@@ -203,7 +203,8 @@ static void join_deepest(const struct folder_change *change, const char *was, co
         if (is_last)
             break;
     }
-    say("warning: this line's files stay in %.300s, which other jobs may use too. Later commands "
+    say("warning: this command's files stay in %.300s, which other jobs may use too. Later "
+        "commands "
         "do not find them in %.300s",
         was, is);
 }

@@ -213,7 +213,7 @@ static void replay(const struct stream *stream)
             close(fds[i]);
     }
     if (needs_pipe) {
-        pour(stream, stream->fd, "the line's output");
+        pour(stream, stream->fd, "the command's output");
         await_reader(stream->fd);
     }
     save_record(stream, !is_file(stream->fd));
@@ -280,7 +280,7 @@ static void write_transcript(struct relay *relay, const char *bytes, ssize_t siz
         relay->allowed_bytes = job_files_room_bytes(relay->stream->run) / 8;
     if ((relay->allowed_bytes -= size) >= 0 && write_all(relay->transcript, bytes, (size_t)size))
         return;
-    say("warning: the rest of the line's output is not kept for the next allocation: %s",
+    say("warning: the rest of the command's output is not kept for the next allocation: %s",
         relay->allowed_bytes < 0 ? "it would exceed ONWARD_FILES_MB, or half of the free room"
                                  : strerror(errno));
     (void)mkdir(name_cut_mark(relay->stream, mark), 0700);
@@ -332,7 +332,7 @@ _Noreturn static void run_relay(struct relay *relay, int socket)
     prctl(PR_SET_NAME, "onward-log");
     relay->transcript = open(relay->stream->path, O_WRONLY | O_CREAT | O_APPEND, 0600);
     if (relay->transcript < 0)
-        say("warning: the line's output is not kept for the next allocation: %.400s: %s",
+        say("warning: the command's output is not kept for the next allocation: %.400s: %s",
             relay->stream->path, strerror(errno));
     for (bool is_open = true; is_open;) {
         poll(polled, 2, relay->record_s == INFINITY ? -1 : LOOK_MS);
@@ -407,7 +407,8 @@ void transcript_begin(const char *run, const char *job, bool is_successor)
     describe_streams(run, job);
     if (!start_relay(&streams[0], is_successor) ||
         (!streams[0].is_merged && !start_relay(&streams[1], is_successor)))
-        say("warning: the line's output is not kept for the next allocation: %s", strerror(errno));
+        say("warning: the command's output is not kept for the next allocation: %s",
+            strerror(errno));
 }
 
 static void show_lost_lines(const struct stream *stream, int fd, const char *path)

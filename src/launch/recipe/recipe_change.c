@@ -150,7 +150,7 @@ static int write_copy(struct changing *changing, const char *folder, char path[P
     return is_named ? ONWARD_OK
                     : error_set(changing->error, ONWARD_ERR_INPUT,
                                 "%.300s: the changed copy of %.200s cannot reach the code: "
-                                "expected a word of the line that names the input",
+                                "expected a word of the command that names the input",
                                 changing->use->path, input);
 }
 

@@ -102,8 +102,8 @@ static int try_file(struct recipe_use *use, uint32_t command, bool is_named, str
             return ONWARD_OK;
     }
     if (code == ONWARD_OK && is_named)
-        code = error_set(error, ONWARD_ERR_INPUT, "%.500s: expected a line that this recipe fits",
-                         use->path);
+        code = error_set(error, ONWARD_ERR_INPUT,
+                         "%.500s: expected a command that this recipe fits", use->path);
     recipe_use_clear(use);
     return code;
 }

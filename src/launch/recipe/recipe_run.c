@@ -104,7 +104,7 @@ static int decline(struct recipe_run *run, const char *path, const char *reason,
 {
     char text[ERROR_TEXT_BYTES];
     snprintf(text, sizeof text,
-             "%.340s. The recipe %.40s cannot continue that, so the line runs as "
+             "%.340s. The recipe %.40s cannot continue that, so the command runs as "
              "without onward: a failure or the time limit ends it",
              reason, basename(run->use.name));
     json_array_clear(run->warnings);
@@ -220,7 +220,7 @@ void recipe_run_pass_over(const char *run_path)
     if (file_join(folder, sizeof folder, run_path, RECIPE_FOLDER, NULL) == ONWARD_OK &&
         access(folder, F_OK) == 0 &&
         own_output_restore(folder, &(bool){false}, &error) != ONWARD_OK)
-        say("warning: the line's output is missing: %s", error.text);
+        say("warning: the command's output is missing: %s", error.text);
 }
 
 /* ---- a stop ---- */

@@ -96,7 +96,7 @@ static bool has_changed(const struct entry *entry, bool was_refused)
         return false;
     if (!files.job.takes_new_inputs)
         return true;
-    files_warn(entry->path, "has other contents than the line had read, and the task goes on");
+    files_warn(entry->path, "has other contents than the command had read, and the task goes on");
     if (files.rank >= 0)
         add_entry(entry->path, &status, most_bytes, false);
     return false;
@@ -146,12 +146,13 @@ int made_inputs_refuse(void)
     struct error changed = files.error;
     if (job_path(mark, JOB_FILES_REFUSED))
         path_mark_number(mark, files.start);
-    return error_set(&files.error, ONWARD_ERR_INPUT,
-                     "the job script has made %.300s anew, with other contents than the line had "
-                     "read. The saved state is kept. Let the script make the same file each time, "
-                     "and submit it again. With `--task %.64s --if-changed go-on' the state goes "
-                     "on with the new file",
-                     changed.text, path_name(files.run));
+    return error_set(
+        &files.error, ONWARD_ERR_INPUT,
+        "the job script has made %.300s anew, with other contents than the command had "
+        "read. The saved state is kept. Let the script make the same file each time, "
+        "and submit it again. With `--task %.64s --if-changed go-on' the state goes "
+        "on with the new file",
+        changed.text, path_name(files.run));
 }
 
 void made_inputs_accept(void)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "preload/files/family.h"
+#include "preload/files/first_versions.h"
 #include "preload/files/follow.h"
 #include "preload/files/job.h"
 #include "preload/files/mirror_links.h"
@@ -70,6 +71,20 @@ int64_t mirror_given_size(const struct output *output)
     return read_given_size(output->copy);
 }
 
+static int64_t sum_bytes(const char *path, int64_t size)
+{
+    uint64_t sums[2];
+    return first_versions_sum(path, size, MIRROR_SMALL_BYTES, NULL, sums) ? (int64_t)(sums[0] >> 1)
+                                                                          : -1;
+}
+
+bool mirror_has_given_bytes(const struct output *output, const char *path, int64_t size)
+{
+    char mark[PATH_MAX];
+    int64_t given = job_path(mark, "%s.sum", output->copy) ? path_read_number(mark) : -1;
+    return given >= 0 && given == sum_bytes(path, size);
+}
+
 /* The script is going to write such a file again in the next allocation, and in place. */
 void mirror_look_for_given(const char *path, bool is_removed)
 {
@@ -85,9 +100,13 @@ void mirror_look_for_given(const char *path, bool is_removed)
                           ? files.job.rank_ns
                           : files.job.line_ns;
     name_copy(name, path, 0);
-    if (job_time_ns(changed, 0) >= files.job.begin_ns &&
-        time_ns(changed) - files.job.skew_ns <= last_ns && job_path(mark, "%s.given", name))
+    if (job_time_ns(changed, 0) < files.job.begin_ns ||
+        time_ns(changed) - files.job.skew_ns > last_ns)
+        return;
+    if (job_path(mark, "%s.given", name))
         path_mark_number(mark, status.st_size);
+    if (S_ISREG(status.st_mode) && job_path(mark, "%s.sum", name))
+        path_mark_number(mark, sum_bytes(path, status.st_size));
 }
 
 void mirror_add_entry(enum entry_kind kind, const char *path, const char *other, bool is_setup)

@@ -40,6 +40,8 @@ bool mirror_is_on_jobs_disk(const char *path);
 bool mirror_lend(const char *path, const char *blob);
 /* Returns the size that the script had given the file before the task wrote to it, or -1. */
 int64_t mirror_given_size(const struct output *output);
+/* Returns whether the file at `path` has the bytes that the script had given it. */
+bool mirror_has_given_bytes(const struct output *output, const char *path, int64_t size);
 /* Notes that size. Call this before the line changes the file. A large file that the line removes
  * or replaces gets no such note, since its successor would then need a copy. */
 void mirror_look_for_given(const char *path, bool is_removed);

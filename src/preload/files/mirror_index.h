@@ -16,7 +16,8 @@ enum output_flag {
     OUTPUT_LOG = 2,      /* see step_logs.h */
     OUTPUT_UNSURE = 4,   /* The file has changed while the line ran, perhaps by another job. */
     OUTPUT_UNKEPT = 8,   /* The file is only listed, so that its loss can be named. */
-    OUTPUT_REMOVED = 16  /* The line has removed a file that it has not made itself. */
+    OUTPUT_REMOVED = 16, /* The line has removed a file that it has not made itself. */
+    OUTPUT_TABLE = 32    /* The line reads the file before it writes it anew, as other jobs may. */
 };
 
 struct output {

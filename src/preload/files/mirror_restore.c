@@ -98,6 +98,8 @@ static bool is_by_another_job(const struct versions *file)
         return file->now.st_ino == output->inode && !is_as_given;
     if (output->flags & OUTPUT_LOG)
         return false;
+    if (output->flags & OUTPUT_TABLE) /* Another job's row may change the size by a few bytes. */
+        return !mirror_has_given_bytes(output, file->path, size);
     if (output->rank == LAUNCHER_RANK || size > MIRROR_SMALL_BYTES)
         return given < 0 && size > file->size;
     return !is_as_given || (size > file->size && file->size > given);
@@ -122,7 +124,7 @@ static enum verdict judge_changed(const struct versions *file)
     if (!is_by_another_job(file))
         return COMES_BACK;
     if (files.job.ended_ns >= 0)
-        files_warn(file->path, "has been rewritten since the line %s it, and stays so",
+        files_warn(file->path, "has been rewritten since the command %s it, and stays so",
                    output->flags & OUTPUT_APPENDED ? "appended to" : "wrote");
     return STAYS_CHANGED;
 }
@@ -233,8 +235,8 @@ static int restore_file(const char *path, const struct output *output)
     } else /* A job script may clear away the outputs of a line that is complete. */
         (files.rank < 0 || (output->flags & OUTPUT_UNSURE) ? files_warn : doubts_add)(
             path, "%s, and has been %s since. onward has no copy of it",
-            output->flags & OUTPUT_UNSURE ? "was written while this line ran"
-                                          : "is an output of this line",
+            output->flags & OUTPUT_UNSURE ? "was written while this command ran"
+                                          : "is an output of this command",
             file.now.st_mode ? "changed" : "removed");
     mirror_adopt(path, output, source == file.copy_path ? 0 : MIRROR_REWRITTEN);
     return ONWARD_OK;
@@ -273,7 +275,7 @@ int mirror_restore(const struct table *outputs)
             if (S_ISDIR(output->mode) != directories)
                 continue;
             if (*verdict == GOES_AGAIN && !put_aside(row->path))
-                files_warn(row->path, "had been removed by this line, and is there again");
+                files_warn(row->path, "had been removed by this command, and is there again");
             else if (*verdict == COMES_BACK && directories)
                 restore_directory(row->path, output, table_find(&parents, row->path));
             else if (*verdict == COMES_BACK)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "preload/files/first_versions.h"
+#include "preload/files/mirror.h"
 #include "preload/files/table.h"
 
 enum {
@@ -151,6 +152,8 @@ static void leave(const char *path, struct hold *hold, int fd)
     else
         stamp_take(path, hold->left);
     hold->holder = 0;
+    if (hold->has_read)
+        mirror_add(path, OUTPUT_TABLE);
     journal_add_stamp(ENTRY_LEFT, path, hold->left, hold->builds_on_it, ended_ns);
 }
 

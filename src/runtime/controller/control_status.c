@@ -80,9 +80,10 @@ void control_fill_start(const struct onward *ow, struct controller_event *start)
 
 static const char *bound_of(const struct controller_interval *interval)
 {
-    return interval->interval_us <= interval->low_us                             ? ", the least"
-           : interval->high_us > 0 && interval->interval_us >= interval->high_us ? ", the most"
-                                                                                 : "";
+    return interval->interval_us <= interval->low_us ? "; no interval is shorter"
+           : interval->high_us > 0 && interval->interval_us >= interval->high_us
+               ? "; no interval is longer"
+               : "";
 }
 
 /* How often checkpoints are taken, and why. */
@@ -103,9 +104,10 @@ static void fill_interval(const struct onward *ow, struct run_status *status)
         text[0] = '\0'; /* there is nothing to be saved */
     else if (options->checkpoint_auto)
         snprintf(text, room,
-                 "auto: root of 2 x %.3g s cost (%s) x %.3g s between failures (%u seen)%s",
+                 "auto: a checkpoint takes %.3g s (%s), and a failure is expected every %.3g hours "
+                 "(%u seen)%s",
                  interval.cost_us > 0 ? status->interval.cost_s : 1,
-                 interval.cost_us > 0 ? "measured" : "assumed", (double)interval.mtbf_us / 1e6,
+                 interval.cost_us > 0 ? "measured" : "assumed", (double)interval.mtbf_us / 3600e6,
                  status->interval.failures, bound_of(&interval));
     else if (options->checkpoint_s > 0)
         snprintf(text, room, "as asked for: every %g s", options->checkpoint_s);

@@ -177,8 +177,12 @@ static void note_other_text(struct comparison *c, const char *name, const json_t
                             const json_t *is)
 {
     char one[64], other[64];
-    note(&c->changes, "%s was %s, is %s", name, shorten(entry_text(was, "text"), one),
-         shorten(entry_text(is, "text"), other));
+    const char *old = shorten(entry_text(was, "text"), one),
+               *new = shorten(entry_text(is, "text"), other);
+    if (json_object_get(is, "word")) /* The number of a word includes onward's own. */
+        note(&c->changes, "the command has `%s' in place of `%s'", new, old);
+    else
+        note(&c->changes, "%s was %s, is %s", name, old, new);
 }
 
 static void compare_checksums(struct comparison *c, const char *name, const char *was,
@@ -275,14 +279,15 @@ static void compare_all(struct comparison *c, json_t *stored, json_t *entries)
         if (was)
             compare_entry(c, name, was, entry);
         else if (json_object_get(entry, "word"))
-            note(&c->changes, "%s, %s, is new", name, shorten(entry_text(entry, "text"), brief));
+            note(&c->changes, "the command now has `%s'",
+                 shorten(entry_text(entry, "text"), brief));
     }
     json_object_foreach(stored, name, entry)
     {
         if (json_object_get(entries, name))
             continue;
         if (json_object_get(entry, "word"))
-            note(&c->changes, "%s, %s, is gone", name, shorten(entry_text(entry, "text"), brief));
+            note(&c->changes, "the command lacks `%s'", shorten(entry_text(entry, "text"), brief));
         else if (entry_has_role(entry, "data")) /* A resume has no standard input of its own. */
             json_object_set(entries, name, entry);
     }

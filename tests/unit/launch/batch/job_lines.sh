@@ -57,7 +57,7 @@ echo after >>runs.lock
 END
 touch stop.last
 allocate 7 0; ran "same,same,last --port $(cat pid)"; requeued 1
-allocate 7 1; ran "last --port $(cat pid),after"; says 'passed over'; says 'task work-7-3 goes on'
+allocate 7 1; ran "last --port $(cat pid),after"; says 'it is skipped'; says 'task work-7-3 goes on'
 story=reused
 allocate 7 0; ran "same,same,last --port $(cat pid),after"
 
@@ -114,7 +114,7 @@ story changing <<END
 $line a --seed \$\$
 END
 for count in 0 1 2; do touch stop.a; allocate 7 $count; done
-says 'begins at step 0: the unfinished task work-7-2 had [0-9]* where this line has'; says 'is not requeued'; requeued 2
+says 'begins at step 0: the unfinished task work-7-2 had [0-9]* where this command has'; says 'is not requeued'; requeued 2
 
 story idle <<END
 exec onward mpirun --requeue -n 1 idle

@@ -193,7 +193,7 @@ START_TEST(an_output_beyond_the_limit_is_named_at_once)
     path_remove_tree(disk);
     launch(LINE_BEGIN, false, 0);
     START (2, 2) {
-        ck_assert(warns_of("2.model: is an output of this line, and has been removed"));
+        ck_assert(warns_of("2.model: is an output of this command, and has been removed"));
     }
     HOLDS(on_disk(1, "model"), "x");
     path_remove_tree(disk);
