@@ -34,7 +34,8 @@ static void refuse(const char *name)
 # MPI_T_init_thread registers every component, also one that is turned off. One then asks for a version.
 # libzip asks OpenSSL for random bytes, and for nothing else unless it encrypts.
 ANSWERS = {"fi_version": "unsigned %s(void) { return 0; }",
-           "RAND_bytes": "#include <sys/random.h>\nint %s(void *to, int size) { return getrandom(to, size, 0) == size; }"}
+           "RAND_bytes": "#include <sys/random.h>\n"
+                         "int %s(void *to, int size) { return getrandom(to, size, 0) == size; }"}
 
 
 def output(*command: Union[str, pathlib.Path]) -> str:
@@ -72,7 +73,7 @@ def find_needs(files: Iterable[pathlib.Path], tools: pathlib.Path) -> Set[str]:
 
 
 def use_sites_terminfo(content: bytes, prefix: bytes) -> bytes:
-    """The ncurses of conda-forge looks only into its environment, and has xterm in the folder 78 instead of x."""
+    """conda-forge's ncurses looks only into its environment, and has xterm in the folder 78, not x."""
     for own, sites in ((prefix + b"/share/terminfo", b"/usr/share/terminfo:/lib/terminfo"),
                        (b"%s/./%02x/%s\0", b"%s/%c/%s\0")):
         if own not in content or len(own) < len(sites):

@@ -71,7 +71,8 @@ class Terminal:
             elif token[1] == "[K":
                 cells[row][column:] = " " * (self.columns - column)
             elif not token[1]:
-                assert token[0] >= " " and row < self.rows and column < self.columns, f"outside of the picture: {text!r}"
+                assert token[0] >= " ", f"a control character: {text!r}"
+                assert row < self.rows and column < self.columns, f"outside of the picture: {text!r}"
                 cells[row][column] = token[0]
                 column += 1
         return ["".join(line).rstrip() for line in cells]
