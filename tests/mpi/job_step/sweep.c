@@ -37,6 +37,14 @@ static void add_row(const char *name, int step, int value, int replaces)
     close(lock);
 }
 
+/* A restore leaves a file of this name alone. */
+static void note_step(int step)
+{
+    FILE *file = fopen("steps.lock", "a");
+    if (!file || fprintf(file, "%d\n", step) < 0 || fclose(file) != 0)
+        err(1, "steps.lock");
+}
+
 static int takes_cue(const char *name, const char *cue, int step)
 {
     char path[PATH_MAX];
@@ -56,6 +64,7 @@ int main(int argc, char **argv)
         sum += step;
         if (step % 5 == 0)
             add_row(argv[1], step, sum, argc > 2);
+        note_step(step);
         if (takes_cue(argv[1], "kill", step))
             raise(SIGKILL);
         if (takes_cue(argv[1], "stop", step)) {
