@@ -14,6 +14,7 @@
 #include "host/setup/stored_input.h"
 #include "launch/job_step/job_step.h"
 #include "launch/mpirun/cores.h"
+#include "launch/mpirun/environment.h"
 #include "launch/mpirun/slots.h"
 #include "store/io/file.h"
 
@@ -98,9 +99,9 @@ static bool list_hosts(const struct job_step *step, uint32_t rank_count, struct 
 }
 
 /* The keepers have the launcher's variables, apart from onward's own. So the ranks on other hosts
- * need only those, and the ones that differ. The user's -x comes later, and wins. */
-static void export_variables(const struct job_step *step, const struct step_line *line,
-                             struct texts *options)
+ * need only those, and the ones that differ. The user's -x wins, but keeps onward's library. */
+static void add_options(const struct job_step *step, const struct step_line *line,
+                        struct texts *options)
 {
     const struct texts *users = &step->settings->mpirun->line.variables;
     for (uint32_t i = 0; i < line->environment.count; i++) {
@@ -108,11 +109,18 @@ static void export_variables(const struct job_step *step, const struct step_line
         char name[256];
         snprintf(name, sizeof name, "%.*s", (int)strcspn(pair, "="), pair);
         const char *own = getenv(name), *value = pair + strlen(name) + 1;
-        bool is_needed = begins_with(name, "ONWARD_") || !own || strcmp(own, value) != 0;
+        bool is_needed = begins_with(name, "ONWARD_") ||
+                         (environment_is_shared(pair) && (!own || strcmp(own, value) != 0));
         if (is_needed && pair[strlen(name)] == '=' && !texts_get(users, name)) {
             texts_add(options, "-x");
             texts_add(options, "%s", name);
         }
+    }
+    const struct texts *passed = &step->settings->mpirun->line.passed;
+    for (uint32_t i = 0; i < passed->count; i++) {
+        bool is_preload = begins_with(passed->at[i], "LD_PRELOAD=");
+        texts_add(options, "%s%s%s", passed->at[i], is_preload ? ":" : "",
+                  is_preload ? step->settings->entry_library : "");
     }
 }
 
@@ -140,8 +148,7 @@ int step_mpirun_wrap(const struct job_step *step, const char *input, struct step
     texts_set(&line->environment, "ONWARD_TASK", "%s", allotment->places.task);
     texts_set(&line->environment, "ONWARD_START", "%d", step->start_count + 1);
     give_input(mpirun->line.input ? mpirun->line.input : "0", input, line, &options);
-    export_variables(step, line, &options);
-    texts_add_all(&options, mpirun->line.passed.at);
+    add_options(step, line, &options);
     if (getenv(DAEMON_AGENT_VARIABLE))
         texts_set(&line->environment, DAEMON_AGENT_VARIABLE, "%s", getenv(DAEMON_AGENT_VARIABLE));
     texts_add(&program, "%s", mpirun->parent);
