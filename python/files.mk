@@ -35,6 +35,7 @@ python_files = \
 	python/onward/_runtime/tested.py \
 	python/onward/_runtime/wire.py \
 	python/onward/_script/__init__.py \
+	python/onward/_script/cache.py \
 	python/onward/_script/chance.py \
 	python/onward/_script/check/__init__.py \
 	python/onward/_script/check/drill.py \
@@ -64,6 +65,7 @@ python_files = \
 	python/onward/_script/edits.py \
 	python/onward/_script/entry.py \
 	python/onward/_script/errors.py \
+	python/onward/_script/evidence.py \
 	python/onward/_script/export.py \
 	python/onward/_script/files/__init__.py \
 	python/onward/_script/files/compressed.py \
@@ -75,6 +77,7 @@ python_files = \
 	python/onward/_script/files/sqlite_changes.py \
 	python/onward/_script/files/sqlite_log.py \
 	python/onward/_script/files/temporary.py \
+	python/onward/_script/flows.py \
 	python/onward/_script/graphs.py \
 	python/onward/_script/guard.py \
 	python/onward/_script/heads.py \

@@ -80,7 +80,7 @@ def learned_loop():
     with open("log", "a") as file:
         file.write("setup")
     model, optimizer = begin()
-    [update(model, optimizer, torch.randn(4, 4)) for _ in range(STEPS)]
+    [eval("update")(model, optimizer, torch.randn(4, 4)) for _ in range(STEPS)]
     return read("log")
 
 

@@ -182,8 +182,51 @@ def comprehension_of_steps():
 
 def hidden_training():
     """No name tells that the comprehension trains."""
-    works = [trained] * 4
+    works = [eval("trained")] * 4
     return [work(0.01) for work in works]
+
+
+def hidden_loop_after_a_training():
+    model, optimizer = begin()
+    for _ in range(3):
+        update(model, optimizer, torch.randn(4, 4))
+    work = eval("update")
+    for _ in range(STEPS):
+        work(model, optimizer, torch.randn(4, 4))
+    return model
+
+
+def noise():
+    numbers = torch.Generator().manual_seed(2)
+    while True:
+        yield torch.randn(4, 4, generator=numbers)
+
+
+def total_of_three(batches):
+    total = 0.0
+    for number, x in enumerate(batches):
+        total += x.sum().item()
+        if number == 2:
+            break
+    return total
+
+
+def evaluation_shares_a_generator():
+    (model, optimizer), batches, totals = begin(), noise(), []
+    for step in range(STEPS):
+        update(model, optimizer, next(batches))
+        if step % 5 == 4:
+            totals.append(total_of_three(batches))
+    return model, totals
+
+
+def setup_takes_many_items():
+    (model, optimizer), batches, total = begin(), noise(), 0.0
+    for x in itertools.islice(batches, 200):
+        total += x.sum().item()
+    for x in itertools.islice(batches, STEPS):
+        update(model, optimizer, x)
+    return model, total
 
 
 def engine_gradient():

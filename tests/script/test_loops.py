@@ -70,8 +70,9 @@ def test_workers_go_on_from_their_snapshots(task, request):
     assert os.path.getsize(log) < 4 * 36
 
 
-def test_comprehension_is_learned(task):
-    made = task("shapes_loops.hidden_training")
+@pytest.mark.parametrize("shape", ["hidden_training", "hidden_loop_after_a_training"])
+def test_hidden_loop_is_learned(task, shape):
+    made = task(f"shapes_loops.{shape}")
     assert "shapes_loops.py" in made.start().restart
     assert made.start().warnings == []
     assert made.start(20).result["value"] == made.run_plain()["value"]

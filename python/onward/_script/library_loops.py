@@ -32,12 +32,12 @@ _PASSED_OVER = frozenset("""
     requests rich scipy seaborn setuptools six skimage sqlalchemy sympy tensorboard tensorflow tifffile
     torchdata torchgen torchmetrics torchvision tqdm transformers triton typing_extensions urllib3
     yaml""".split())
-_TRAINS = re.compile(r"_*((manual_)?backward|zero_grad|(partial_)?fit|fit_(and|model|one|single)\w*|learn"
-                     r"|(pre|re)?train|fine_?tune|objective|train(ing)?_(and|one|on|single)_\w+"
-                     r"|(train(ing)?|run|do|one)_(one_)?(step|batch|epoch|trial|fold|model|fn|func|loop"
-                     r"|iter\w*|train(ing)?|experiment)s?)")
-_COUNTS = re.compile(r"(?<![a-z])(epochs?|n\w*_trials|folds?|episodes?|iterations?|steps|iters|rounds|seeds"
-                     r"|(data)?loader|repeat|sweep)(?![a-z])")
+TRAINS = re.compile(r"_*((manual_)?backward|zero_grad|(partial_)?fit|fit_(and|model|one|single)\w*|learn"
+                    r"|(pre|re)?train|fine_?tune|objective|train(ing)?_(and|one|on|single)_\w+"
+                    r"|(train(ing)?|run|do|one)_(one_)?(step|batch|epoch|trial|fold|model|fn|func|loop"
+                    r"|iter\w*|train(ing)?|experiment)s?)")
+COUNTS = re.compile(r"(?<![a-z])(epochs?|n\w*_trials|folds?|episodes?|iterations?|steps|iters|rounds|seeds"
+                    r"|(data)?loader|repeat|sweep)(?![a-z])")
 _LOOP = re.compile(r"^([ \t]+)(?:for|while)\b.*\n(?:\1[ \t)\]].*\n|[ \t]*(?:#.*)?\n)*", re.M)
 _CALL = re.compile(r"(self\.|\.)?\b(\w+)\(")
 # Before Python 3.11, any jump to an absolute offset may be the one that closes a loop.
@@ -115,7 +115,7 @@ class _Module:
     def _find_training_names(self) -> Set[str]:
         users = [(each, _list_names(each)) for each in self._functions]
         names: Set[str] = set()
-        more = set(filter(_TRAINS.fullmatch, set().union(*(used for _, used in users))))
+        more = set(filter(TRAINS.fullmatch, set().union(*(used for _, used in users))))
         while more:
             names |= more
             more = {each.codes[0].co_name for each, used in users
@@ -135,7 +135,7 @@ class _Module:
     def may_train(self, function: Function, package_bytes: float) -> bool:
         code, names = function.codes[0], _list_names(function)
         may_call_back = not code.co_flags & inspect.CO_GENERATOR and (
-            package_bytes <= _MEDIUM_BYTES or _COUNTS.search(" ".join((code.co_name, *names))))
+            package_bytes <= _MEDIUM_BYTES or COUNTS.search(" ".join((code.co_name, *names))))
         training_names = self.training_names & names
         if not (may_call_back or training_names):
             return False

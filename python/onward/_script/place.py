@@ -9,6 +9,7 @@ The loops of a generator leave the stack while it is suspended. A step that a ge
 the generator's own loop, where all variables are in running frames.
 """
 import contextlib
+import itertools
 import sys
 import threading
 import time
@@ -17,8 +18,8 @@ from typing import Any, Callable, ContextManager, Dict, Iterator, List, Optional
 from . import guard, way
 from .way import Action, Course, Event, Way
 
-_ALIVE_S = 1.0
 _MOST_EXITS = 64
+_MOST_COUNTED_IN_SETUP = 64  # items of one loop; a wrapper has shown by then how many batches it holds
 
 _main_thread: Optional[int] = None
 
@@ -119,7 +120,6 @@ class Place:
         self._ended_sites: Set[str] = set()  # Their first end has shown whether they are early.
         self._lasting_sites: Set[str] = set()  # The generator of such a loop yields to another loop.
         self._updates = self._counted_updates = 0
-        self._alive_s = 0.0
         self.shows_gradients = False  # Without autograd, or in compiled code, an update stands for one.
         self._is_skipping = False
         self.ended: Optional[Loop] = None  # the newest loop that has handed out items
@@ -216,6 +216,23 @@ class Place:
             if not ((loop.is_doubted or self.end_head) and self.begin()):
                 yield box.pop()  # The script alone decides how long the item lives.
 
+    def through(self, items: Any) -> Iterator[Any]:
+        """Counts what a loop that does not train takes from an iterator. Each start repeats the setup, so a
+        restore needs no count of all its items."""
+        iterator, pulls = iter(items), None
+        with guard.SAVING:
+            loop = Loop(self, "", 0, None)
+            loop.iterator = iterator
+            self._follow(loop, items)
+            pulls = loop.pulls
+        if not pulls:
+            return iterator
+        is_setup = len(self.stack) == 1 and self._count_steps() == 0
+        turns = range(_MOST_COUNTED_IN_SETUP) if is_setup else itertools.count()
+        # A StopIteration ends a map. The chain then meets that end once more, as any iterator has to allow.
+        counted = map(lambda _: guard.SAVING.around(loop.pulls.take, next, iterator), turns)
+        return itertools.chain(counted, iterator) if is_setup else counted
+
     def top(self) -> bool:
         """Returns False if the loop is to end here."""
         if not is_on():
@@ -224,10 +241,8 @@ class Place:
         loop.turn += 1
         if loop.entries:
             loop.entries, loop.exits = {}, {}
-        if time.monotonic() > self._alive_s:
-            self._alive_s = time.monotonic() + _ALIVE_S
-            with guard.SAVING:
-                self._show_life()
+        with guard.SAVING:
+            self._show_life()
         if loop.has_gradient or self.has_update or self.way:
             with guard.SAVING:
                 return self._pass_top(loop)

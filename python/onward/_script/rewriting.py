@@ -12,8 +12,8 @@
                                         body
 
 torch.compile, other threads and other processes take the second branch, which is the code as it was written.
-Calls of iter() and next() are counted in the same way. Generators and comprehensions are rewritten only if
-they are expected to train, or have been seen to: yields.py has what they call.
+In the user's own files, evidence.py picks the loops, generators and comprehensions that train, and the code
+that takes items from a lasting iterator. yields.py has what the generators and comprehensions call.
 """
 import __future__
 import ast
@@ -21,19 +21,17 @@ import contextlib
 import copy
 import glob
 import importlib.machinery
-import importlib.util
 import inspect
 import json
-import marshal
 import os
 import re
-import sys
 import types
 from typing import Any, Callable, Collection, Dict, List, Optional, Set
 
 from .._runtime import first_versions
 from .._variables.ownership import installed_package, is_own_file, is_standard
-from . import guard, library_loops
+from . import cache, evidence, guard, library_loops
+from .flows import position
 
 # These files of libraries usually have a training loop. library_loops.py picks functions of the others.
 _TRAINERS = re.compile(r"/(\w*trainer|train|\w*loops?|\w*runner|combined_loader)\.py$")
@@ -41,7 +39,6 @@ _NEVER = ("torch", "deepspeed", "numpy", "datasets", "wandb", "mlflow", "click",
 _COMPILERS = re.compile(r"jit|vectorize|kernel|compile|script|cuda|stencil")
 _WORDS = re.compile(rb"backward|step|train|update|optim|epoch|fit|next\(")
 _TRAINING_NAMES = "backward run_backward grad fit learn train_step train_epoch train_one_epoch".split()
-_CACHE_TAG = "onward2"  # Change this with the form of the code.
 
 # A function may be pickled by value for a process without onward.
 _PREAMBLE = "try: __onward_on__\nexcept NameError: __import__('builtins').__onward_on__ = bool"
@@ -49,9 +46,11 @@ _GUARD = "if __onward_on__(): pass"
 _LOOP = "with __onward__.enter({site!r}):\n try: pass\n except __onward__.Jump: __onward__.catch()"
 
 learned: Set[str] = set()  # further files to follow, and functions as "PATH:NAME"
-followed: Set[str] = set()  # the files that were rewritten
+saved_sites: Set[str] = set()  # the loops in the place that this start heads for
+project = evidence.Project()
 trainer_packages: Set[str] = set()  # the packages with such files
 _SCOPES = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Lambda)
+_BLOCKS = ("body", "orelse", "finalbody", "handlers", "cases")
 _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 _BOUND_TO_FUNCTION = (ast.NamedExpr, ast.Yield, ast.YieldFrom, ast.Await)  # A lambda would change these.
 
@@ -91,7 +90,7 @@ def _walk_scope(node: ast.AST) -> List[ast.AST]:
 def _with_blocks(node: Any, change: Any) -> Any:
     """Returns a copy of a statement in which `change` has replaced each statement one level down."""
     node = copy.copy(node)
-    for name in ("body", "orelse", "finalbody", "handlers", "cases"):
+    for name in _BLOCKS:
         if isinstance(getattr(node, name, None), list):
             setattr(node, name, [change(each) for each in getattr(node, name)])
     return node
@@ -119,30 +118,82 @@ def _find_training_names(tree: ast.AST) -> Set[str]:
     return names - {"__init__", "__call__", "forward"}
 
 
-class _Scope:
-    """Rewrites the statements of one function or module. `trains` judges generators and comprehensions."""
+class _Names:
+    """Judges a library's file, whose loops train through objects that no file shows.
 
-    def __init__(self, name: str, needs_words: bool, trains: Callable[[ast.AST], bool], yields: bool) -> None:
-        self._name, self._needs_words, self._trains, self._yields = name, needs_words, trains, yields
-        self.counts = {"": 0, "over": 0, "in": 0}  # Each kind has its own numbers, which are in saved places.
+    `names` are those whose call trains. With `needs_words`, a compiler may read the file's functions.
+    """
+
+    def __init__(self, names: Set[str], needs_words: bool) -> None:
+        self._names, self._needs_words = names, needs_words
+
+    def is_numbered(self, loop: Any) -> bool:
+        """Whether the loop has a number among the ordinary loops of its function, in saved places."""
+        return bool(_WORDS.search(ast.dump(loop).encode())) if self._needs_words else \
+            any(isinstance(each, ast.Call) for statement in loop.body for each in ast.walk(statement))
+
+    def trains(self, node: Any) -> bool:
+        return isinstance(node, (ast.For, ast.While)) and self.is_numbered(node) \
+            or not self._names.isdisjoint(_find_called(node))
+
+    def takes(self, node: Any) -> bool:
+        """Whether a `for` loop, or the name `iter` or `next`, may meet an iterator that outlives a step."""
+        return isinstance(node, ast.Name)
+
+
+class _Evidence(_Names):
+    """Judges a file of the user's own."""
+
+    def __init__(self, marks: evidence.Marks, needs_words: bool) -> None:
+        super().__init__(set(), needs_words)
+        self._marks = marks
+
+    def trains(self, node: Any) -> bool:
+        is_loop = isinstance(node, (ast.For, ast.While))
+        return position(node) in (self._marks.loops if is_loop else self._marks.makers)
+
+    def takes(self, node: Any) -> bool:
+        return position(node) in self._marks.takers
+
+
+class _Scope:
+    """Rewrites the statements of one function or module. `is_learned`: a training has been seen in it."""
+
+    def __init__(self, name: str, judge: _Names, is_learned: bool, yields: bool) -> None:
+        self._name, self._judge, self._is_learned, self._yields = name, judge, is_learned, yields
+        self._counts = {"": 0, "over": 0, "in": 0}  # Each kind has its own numbers in saved places.
+        self._sites: Dict[Any, str] = {}  # of the loops to follow
+        self.has_changed = False
+
+    def trains(self, node: Any) -> bool:
+        return self._is_learned or self._judge.trains(node)
 
     def _name_site(self, kind: str) -> str:
-        self.counts[kind] += 1
-        return f"{self._name}#{kind}{self.counts[kind]}"
+        self._counts[kind] += 1
+        return f"{self._name}#{kind}{self._counts[kind]}"
 
-    def _find_kind(self, node: Any) -> Optional[str]:
-        """Returns None for a statement that is no loop, or cannot train."""
-        if not isinstance(node, (ast.For, ast.While)):
-            return None
-        if _WORDS.search(ast.dump(node).encode()) if self._needs_words else \
-                any(isinstance(each, ast.Call) for statement in node.body for each in ast.walk(statement)):
-            return ""
-        return "over" if self._trains(node) else None
+    def _choose(self, loop: Any) -> None:
+        is_numbered, trains = self._judge.is_numbered(loop), self.trains(loop)
+        site = self._name_site("" if is_numbered else "over") if is_numbered or trains else ""
+        if trains or site in saved_sites:
+            self._sites[loop], self.has_changed = site, True
+        elif isinstance(loop, ast.For) and self._judge.takes(loop):
+            loop.iter = _fill("__onward__.through(_) if __onward_on__() else _", loop, loop.iter, loop.iter)
+            self.has_changed = True
+
+    def choose_loops(self, node: Any) -> None:
+        """Numbers the loops within a statement in their order."""
+        for name in _BLOCKS:
+            for each in getattr(node, name, ()):
+                if isinstance(each, (ast.For, ast.While)):
+                    self._choose(each)
+                if not isinstance(each, _SCOPES):
+                    self.choose_loops(each)
 
     def guarded(self, node: Any) -> Any:
         if isinstance(node, _SCOPES):
             return node
-        if self._find_kind(node) is None:
+        if node not in self._sites:
             return _with_blocks(node, self.guarded)
         guard = _parse(_GUARD, node)
         guard.body, guard.orelse = [self._followed(node)], [_without_declarations(node)]
@@ -153,10 +204,9 @@ class _Scope:
     def _followed(self, node: Any) -> Any:
         if isinstance(node, _SCOPES):
             return node
-        kind = self._find_kind(node)
-        if kind is None:
+        if node not in self._sites:
             return _with_blocks(node, self._followed)
-        outer = _parse(_LOOP.format(site=self._name_site(kind)), node)
+        outer = _parse(_LOOP.format(site=self._sites[node]), node)
         loop, turn = _with_blocks(node, self._followed), outer.body[0]
         turn.body, loop.body, outer.body = loop.body, [turn], [loop]
         if isinstance(loop, ast.For):
@@ -184,12 +234,18 @@ class _Scope:
             method = "hand" if isinstance(node, ast.Yield) else "delegate"
             followed = _fill(f"(yield from __onward_yields__.{method}(_))", node,
                              node.value or _fill("None", node))
-        elif isinstance(node, _COMPREHENSIONS) and self._trains(node) and \
+        elif isinstance(node, _COMPREHENSIONS) and self.trains(node) and \
                 not any(isinstance(each, _BOUND_TO_FUNCTION) for each in ast.walk(node)):
             followed = _fill(f"__onward_yields__.gather[{type(node).__name__!r}](_)", node,
                              self._generate(node, 0))
+        elif isinstance(node, ast.Call) and getattr(node.func, "id", None) in ("iter", "next") \
+                and self._judge.takes(node.func):
+            node.func = _fill("__onward__.counted(_) if __onward_on__() else _", node, node.func, node.func)
+            self.has_changed = True
+            return node
         else:
             return node
+        self.has_changed = True
         return _fill("_ if __onward_on__() else _", node, followed, node)
 
 
@@ -207,27 +263,20 @@ def _replace_expressions(nodes: List[Any], replace: Callable[[Any], Any]) -> Non
             setattr(parent, name, list(map(replace, child)) if isinstance(child, list) else replace(child))
 
 
-def _rewrite(node: Any, name: str, needs_words: bool, names: Set[str], functions: Collection[str]) -> None:
-    """`names` are those whose call trains, and `functions` are known to train."""
-    def trains(part: ast.AST) -> bool:
-        return name in functions or not names.isdisjoint(_find_called(part))
-
+def _rewrite(node: Any, name: str, judge: _Names, functions: Collection[str]) -> None:
+    """`functions` are known to train."""
     nodes = _walk_scope(node)
     for each in nodes:
         if isinstance(each, (ast.FunctionDef, ast.ClassDef)):
-            _rewrite(each, f"{name}.{each.name}", needs_words, names, functions)
+            _rewrite(each, f"{name}.{each.name}", judge, functions)
     yields = any(isinstance(each, (ast.Yield, ast.YieldFrom)) for each in nodes)
-    if _is_exempt(node) or yields and not trains(node):
+    scope = _Scope(name, judge, name in functions, yields)
+    if _is_exempt(node) or yields and not scope.trains(node):
         return
-    calls = [each for each in nodes if isinstance(each, ast.Call) and isinstance(each.func, ast.Name)
-             and each.func.id in ("iter", "next")]
-    for call in calls:
-        function = ast.unparse(call.func)
-        call.func = _fill(f"__onward__.counted({function}) if __onward_on__() else {function}", call)
-    scope = _Scope(name, needs_words, trains, yields)
     _replace_expressions([each for each in nodes if not isinstance(each, _SCOPES)], scope.replace)
+    scope.choose_loops(node)
     node.body = [scope.guarded(each) for each in node.body]
-    if (calls or yields or any(scope.counts.values())) and isinstance(node, ast.FunctionDef):
+    if scope.has_changed and isinstance(node, ast.FunctionDef):
         has_text = ast.get_docstring(node, clean=False) is not None
         node.body.insert(has_text, _parse(_PREAMBLE, node.body[has_text]))
 
@@ -248,36 +297,34 @@ def name_lessons(path: str, line: int) -> Set[str]:
     return {path, f"{path}:{name}"}
 
 
-def compile_followed(source: bytes, path: str, *functions: str) -> types.CodeType:
-    # Python limits how deep blocks and expressions nest. An error of the user's comes again below.
+def note_saved(place: Dict[str, Any]) -> None:
+    """`place` is what Place.describe() gave. Another version of the script may have shown other evidence."""
+    keys = [key for loop in place["loops"] for key in (loop["key"], *loop["exits"])]
+    saved_sites.update(place["step_sites"], (key.rpartition("/")[0] for key in keys))
+
+
+def _compile(source: bytes, path: str, marks: Optional[evidence.Marks], functions: Collection[str]) -> Any:
+    tree, needs_words = ast.parse(source, path), b"numba" in source
+    judge = _Evidence(marks, needs_words) if marks else _Names(_find_training_names(tree), needs_words)
+    _rewrite(tree, os.path.basename(path), judge, functions)
+    return compile(tree, path, "exec", dont_inherit=True)
+
+
+def _follow(source: bytes, path: str, functions: Collection[str], keep: cache.Keep) -> Any:
+    """Returns the code, or None for a file that stays as it is."""
+    # Python limits how deep blocks and expressions nest. An error of the user's comes again from Python.
     with guard.LOOPS, contextlib.suppress(SyntaxError, RecursionError):
-        tree = ast.parse(source, path)
-        _rewrite(tree, os.path.basename(path), b"numba" in source, _find_training_names(tree), functions)
-        code = compile(tree, path, "exec", dont_inherit=True)
-        followed.add(path)
-        return code
-    return compile(source, path, "exec", dont_inherit=True)
+        marks = project.mark(path, source, keep) if is_own_file(path) or path.startswith("<") else None
+        saved = sorted(each for each in saved_sites if marks and each.startswith(os.path.basename(path)))
+        if not marks or any(marks) or functions or saved:
+            inputs = repr((functions, marks and [sorted(each) for each in marks], saved)).encode() + source
+            return keep(path, "code", inputs, lambda: _compile(source, path, marks, functions))
+    return None
 
 
-def _compile_cached(source: bytes, path: str) -> types.CodeType:
-    cache = importlib.util.cache_from_source(path, optimization=f"{_CACHE_TAG}o{sys.flags.optimize}")
-    functions = learned_functions(path)
-    digest: Any = importlib.util.source_hash(os.fsencode(" ".join((path, *functions))) + source)
-    head = importlib.util.MAGIC_NUMBER + digest
-    with contextlib.suppress(OSError, ValueError, EOFError, TypeError), open(cache, "rb") as file:
-        if file.read(len(head)) == head:
-            code = marshal.load(file)
-            followed.add(path)
-            return code
-    code = compile_followed(source, path, *functions)
-    if not sys.dont_write_bytecode and path in followed:
-        unfinished = f"{cache}.{os.urandom(8).hex()}"
-        with contextlib.suppress(OSError):
-            os.makedirs(os.path.dirname(cache), exist_ok=True)
-            with open(unfinished, "wb") as written:
-                written.write(head + marshal.dumps(code))
-            os.replace(unfinished, cache)
-    return code
+def compile_followed(source: bytes, path: str, *functions: str) -> types.CodeType:
+    """For a script, beside which Python leaves no cache either."""
+    return _follow(source, path, functions, cache.skip) or compile(source, path, "exec", dont_inherit=True)
 
 
 def _compile_function(function: library_loops.Function, choice: library_loops.Choice) -> types.CodeType:
@@ -288,7 +335,7 @@ def _compile_function(function: library_loops.Function, choice: library_loops.Ch
     tree: Any = ast.parse("\n" * (plain.co_firstlineno - 1 - bool(head)) + head + "".join(lines))
     node = tree.body[0].body[0] if head else tree.body[0]
     _rewrite(node, ".".join((os.path.basename(plain.co_filename), *function.classes, plain.co_name)),
-             any("numba" in line for line in choice.lines), choice.training_names, ())
+             _Names(choice.training_names, any("numba" in line for line in choice.lines)), ())
     for name in reversed(function.classes):
         inner, node = node, _parse(f"class {name}: pass", node)
         node.body = [inner]
@@ -336,9 +383,10 @@ def install() -> None:
         path = loader.path
         if path in learned or is_own_file(path) or _TRAINERS.search(path) and can_learn(path):
             source = loader.get_data(path)
-            if path in learned or _WORDS.search(source):
+            if path in learned or is_own_file(path) or _WORDS.search(source):
                 trainer_packages.add(name.partition(".")[0])
-                return _compile_cached(source, path)
+                followed = _follow(source, path, learned_functions(path), cache.keep)
+                return followed or get_plain_code(loader, name)
         code = get_plain_code(loader, name)
         return _follow_functions(code, name, lambda: loader.get_data(path)) if can_learn(path) else code
 

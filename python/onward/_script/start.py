@@ -5,6 +5,7 @@ import errno
 import json
 import os
 import sys
+import time
 import types
 import zlib
 from typing import Any, List, NoReturn, Set
@@ -23,6 +24,7 @@ from .trackers import Trackers
 from .yields import Yields
 
 _LEAST_TORCH = (2, 1)
+_ALIVE_S = 1.0  # between two signs of life
 _REFUSED = 2  # the exit status for a wrong input
 
 
@@ -58,6 +60,7 @@ class Start:
                              [self.own_file("stdout"), self.own_file("stderr")])
         self._process = os.getpid()
         self._said: Set[str] = set()
+        self._alive_s = 0.0
         self.snapshot, self.doubts = Snapshot(), Doubts(self)
         self.manifest, record = self.snapshot.read(self.member.part_offset, self.member.part_descriptors) \
             if self.member.restored_step > 0 else (None, None)
@@ -76,6 +79,8 @@ class Start:
         with contextlib.suppress(OSError):
             self.edition = os.lstat(os.path.join(run, "first-versions", "begun")).st_mtime_ns
         rewriting.learned.update(rewriting.read_learned(run), (self.manifest or {}).get("learned", ()))
+        if self.manifest:
+            rewriting.note_saved(self.manifest["place"])
         self.imports = preload.Recorder()
         self.trackers = Trackers(self.own_file("trackers"))
         self.trackers.is_on_the_way = bool(self.manifest)
@@ -208,7 +213,8 @@ class Start:
             self.member.name_unsaved(text)
 
     def show_life(self) -> None:
-        if place.is_on():
+        if place.is_on() and time.monotonic() > self._alive_s:
+            self._alive_s = time.monotonic() + _ALIVE_S
             self.member.send(member.ALIVE)
 
     def give_up(self, reason: str) -> None:

@@ -147,6 +147,7 @@ class Updates:
             self._note_hidden_update()
         if self._unfollowed is None:
             if site not in self._seen_sites:
+                self._seen_sites.discard("")  # A later training may have no loop that is followed.
                 while self.before_first_gradient:
                     self.before_first_gradient.pop(0)()
                 self._seen_sites.add(site)

@@ -201,6 +201,7 @@ class Iterators:
                 self._fetching.pop()
             return batch
 
+        self._show_life()  # No loop of an evaluation is followed.
         own = self._record(iterator)
         inner = None if own in self._pulling else own
         return self.pull([own], fetch_and_count, True)
