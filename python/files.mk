@@ -202,6 +202,7 @@ python_files = \
 	python/onward/_variables/sharing.py \
 	python/onward/_variables/shells.py \
 	python/onward/_variables/sight.py \
+	python/onward/_variables/tables.py \
 	python/onward/_variables/trainer_types.py \
 	python/onward/_variables/watch.py \
 	python/onward/checkpoint.py \

@@ -107,3 +107,5 @@ class Restorer:
         for text in files.warnings():
             self._start.name_unsaved(text)
         self._iterators.loaders.stand_ins, self._held = None, None
+        for table in self._state.baseline.tables if self._state.baseline else ():
+            table.end_undoing()

@@ -18,7 +18,7 @@ from .data.iterators import Iterators
 from .place import Loop
 from .yields import Handed
 
-FORMAT = 2  # of the manifest
+FORMAT = 3  # of the manifest
 _HERE = os.path.dirname(__file__)
 
 
@@ -46,6 +46,8 @@ class State:
     def __init__(self, start: Any, iterators: Iterators) -> None:
         self.baseline: Optional[Baseline] = None
         self._start, self._iterators = start, iterators
+        # The copy of an earlier release has a path to each record.
+        self._has_tables = not start.manifest or start.manifest["state"].get("has_tables", False)
         self._uncopyable: Set[Tuple[str, str]] = set()  # scopes and variables
         self._sizes: Dict[str, int] = {}  # of the files that compiled code had open at the last copy
         iterators.is_of_baseline = lambda iterator: self.baseline and self.baseline.find(iterator)
@@ -67,7 +69,8 @@ class State:
         is_first = not self.baseline  # The drill walks again.
         self._iterators.threads.settle(has_jobs=False)
         try:
-            baseline = Baseline(self._scopes(self._functions(loop)), Sight())
+            baseline = Baseline(self._scopes(self._functions(loop)), Sight(), has_tables=self._has_tables,
+                                can_undo=bool(self._start.manifest))
             for each in multiprocessing.active_children() if is_first else ():
                 if baseline.find(each) and children.line_of(each):
                     children.line_of(each).ask("begin")

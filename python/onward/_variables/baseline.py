@@ -22,6 +22,7 @@ from .fields import ABSENT, is_flat, is_map, is_name, items_of, keys_of
 from .ownership import own_modules
 from .rules import SCALARS, Kind, goes_by_protocol, kind_of
 from .sight import Sight
+from .tables import Index, Table
 
 SMALL_BYTES = 4096  # Smaller memory is always copied, since a check would cost as much.
 LONG = 256  # The items of a longer container are data, and decide nothing about a loop.
@@ -29,6 +30,7 @@ _PLAIN = (dict, collections.OrderedDict, list, set)
 _FROZEN = (tuple, types.MethodType, types.BuiltinFunctionType, types.MethodWrapperType, functools.partial)
 FIELD, ITEM, PLACE = "field", "item", "place"
 KEYED = "keyed"  # The step's key is the entry of a tensor.
+RECORD = "record"  # The step's key is the name of a record in the container's table.
 
 
 def is_heavy(value: Any) -> bool:
@@ -77,6 +79,18 @@ class Contents:
             held is value or type(held) is type(value) and type(held) in SCALARS and held == value
 
 
+class _Records(Contents):
+    """The items of a container with a table. `held` has the records themselves."""
+    __slots__ = ("table",)
+
+    def __init__(self, keys: Optional[List[Any]], held: List[Any], table: Table) -> None:
+        super().__init__(keys, None, held)
+        self.table = table
+
+    def has_values(self, values: Any) -> bool:
+        return len(values) == len(self.held) and all(map(operator.is_, self.held, values))
+
+
 _EMPTY = Contents([], [], [])
 
 
@@ -110,10 +124,19 @@ class Entry:
         how, key = self.step
         if not self.parent or not self.parent.parent:
             return "" if not self.parent else str(key)
+        if how == RECORD:
+            return f"{self.parent.name()}[...]"
         key = key.name() if how == KEYED else key
         return self.parent.name() + (f".{key}" if how == FIELD else f"[{key!r}]")
 
+    @property
+    def table(self) -> Optional[Table]:
+        return self.items.table if type(self.items) is _Records else None
+
     def child(self, how: str, key: Any) -> Any:
+        if how == RECORD:  # A record has an entry only for as long as somebody needs one.
+            record = self.table.find(key) if self.table else ABSENT
+            return None if record is ABSENT else Entry(self, (how, key), record, Kind.OBJECT)
         contents = self.fields if how == FIELD else self.items
         try:
             found = contents and contents.held[key if how == PLACE else (contents.keys or []).index(key)]
@@ -125,10 +148,14 @@ class Entry:
 class Baseline:
     """`scopes` are the variables of the running functions, by a name that another process would give too.
 
-    With `has_modules` the globals of the user's own modules are roots, too.
+    With `has_modules` the globals of the user's own modules are roots, too. With `has_tables` the records of
+    long containers get no entries (tables.py), and only with `can_undo` a restore can load those.
     """
 
-    def __init__(self, scopes: Dict[str, Dict[str, Any]], sight: Sight, has_modules: bool = True) -> None:
+    def __init__(self, scopes: Dict[str, Dict[str, Any]], sight: Sight, has_modules: bool = True,
+                 has_tables: bool = False, can_undo: bool = False) -> None:
+        self.has_tables, self._can_undo = has_tables, can_undo
+        self.tables: List[Table] = []
         self.entries: List[Entry] = []
         self.by_id: Dict[int, Entry] = {}
         self.checksums: Dict[int, Optional[str]] = {}  # of storages; None once one has changed
@@ -157,6 +184,7 @@ class Baseline:
         if self.libraries and self.libraries.found:
             self._add_scope(libraries.SCOPE, self.libraries.found)
             self._walk()
+        self.index = Index(self.tables) if self.tables else None
 
     def has_class(self, kind: type) -> bool:
         """Whether another process has the class at its baseline. A baseline of a few objects assumes so."""
@@ -229,7 +257,11 @@ class Baseline:
             return _EMPTY
         if how != FIELD and is_flat(held):
             return Contents(keys, None, held)
-        ids, in_data = list(map(id, held)), how != FIELD and len(held) > LONG
+        in_data = how != FIELD and len(held) > LONG
+        if in_data and self.has_tables and (table := Table(entry, self._can_undo)).fill(held):
+            self.tables.append(table)
+            return _Records(keys, held, table)
+        ids = list(map(id, held))
         if in_data and self.sight.has_constant_items:
             return Contents(keys, ids, held)
         for index, value in enumerate(held):
@@ -291,7 +323,7 @@ class Baseline:
         if not memory.is_watched(array):
             return arrays.objects_in(array) if array.dtype.hasobject and self.sight.is_complete else None
         if array.nbytes > SMALL_BYTES:
-            entry.mark = memory.checksum(memory.array_bytes(array))
+            entry.mark = memory.checksum_of_array(array)
         elif self.settings:
             self.small_memories[id(array)] = memory.array_bytes(array).clone()
         return None
@@ -322,6 +354,10 @@ class Baseline:
         entry = self.by_id.get(id(value))
         return entry if entry and entry.get() is value else None
 
+    def has(self, value: Any) -> bool:
+        """Whether the object has an entry, or is a record."""
+        return bool(self.find(value) or self.index and self.index.find(id(value)))
+
     def is_ignored(self, entry: Optional[Entry], left_out: Container[int] = ()) -> bool:
         """The sight may have left out an object since the baseline was taken."""
         ignored = self.sight.ignored
@@ -345,6 +381,10 @@ class Baseline:
             if entry.weak() is None if entry.weak else sys.getrefcount(entry.strong) <= 2:
                 entry.strong = ABSENT
                 dead.add(entry.identity)
+        for table in self.tables:
+            if table.owner.get() is ABSENT and table.owner.items:
+                table.owner.items.keys, table.owner.items.held = None, []
+                table.drop_if_unused()
         if not dead:
             return
         self.entries = [entry for entry in self.entries if entry.identity not in dead]

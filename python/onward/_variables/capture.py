@@ -40,7 +40,7 @@ class Capture(Nodes):
     def __init__(self, baseline: Baseline, describe_iterator: Callable[[Any], Any], is_light: bool,
                  frames: Optional[Dict[str, Any]] = None, left_out: Collection[int] = ()) -> None:
         super().__init__(baseline, describe_iterator, is_light, frames, left_out)
-        self.constants: Dict[int, Tuple[Entry, Any, str]] = {}  # unchanged storages, with bytes and checksum
+        self.constants: Dict[int, Tuple[Entry, Any, str]] = {}  # what is unchanged: bytes and checksum
         self.blind: List[Entry] = []  # the objects that may have changed behind a pointer
         self._occupied: List[Entry] = []
         self._small_constants: List[int] = []
@@ -60,7 +60,12 @@ class Capture(Nodes):
                     if (found := self._guarded(self._memory, each))]
         changes = [[self.path(each), changed] for each in entries
                    if (changed := self._guarded(self._changes, each))]
-        tree = {"memories": memories, "changes": changes, "small_constants": self._small_constants,
+        records = [found for table in baseline.tables
+                   if has_heavy and not baseline.is_ignored(table.owner, self._left_out)
+                   for number in table.list_changed()
+                   if (found := self._guarded(self._describe_record, self._record(table, number)))]
+        tree = {"records": records, "has_tables": baseline.has_tables, "memories": memories,
+                "changes": changes, "small_constants": self._small_constants,
                 "scopes": {name: self._variables(name, values) for name, values in scopes.items()},
                 **(self._describe_process() if baseline.settings else {})}
         self._anchor, self._scope = None, ""
@@ -152,12 +157,19 @@ class Capture(Nodes):
             self._name(value, f"{_HIDDEN} ({type(error).__name__}: {str(error)[:100]})")
             return None
 
+    def _describe_record(self, entry: Entry, record: Any) -> List[Any]:
+        assert entry.parent and entry.parent.table
+        return [self.path(entry), len(entry.parent.table.records), *self._describe_object(record)[1:]]
+
     def _memory(self, entry: Entry, value: Any) -> Optional[List[int]]:
         """Returns the path and the blob of a baseline's memory that may have changed."""
         if entry.kind is Kind.ARRAY:
             if not memory.is_watched(value) or not self._fits(value.nbytes):
                 return None
-            key, data, before = id(value), memory.array_bytes(value), entry.mark
+            if entry.mark and memory.checksum_of_array(value) == entry.mark:
+                self.constants[id(value)] = entry, None, entry.mark
+                return None
+            key, data, before = id(value), memory.array_bytes(value), None
         else:
             if not entry.mark or entry.mark[0] in self.storages \
                     or memory.geometry(value) != entry.mark:

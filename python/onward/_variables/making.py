@@ -71,6 +71,20 @@ class Maker:
         entry = self.entry(path)
         return entry.get() if entry else ABSENT
 
+    def name(self, path: int) -> str:
+        parent, _, key = self._tree["paths"][path]
+        return str(key) if parent is None or self._tree["paths"][parent][0] is None else \
+            f"{self.name(parent)}.{key}"
+
+    def _find_records(self, path: int, count: int) -> List[Any]:
+        """Records are known only by their numbers, so a table of another size has other data."""
+        entry = self.entry(path)
+        records = entry.table.records if entry and entry.table else []
+        if len(records) != count:
+            raise Mismatch(f"{self.name(path)} has {len(records)} records, and had {count} in the first "
+                           "start")
+        return records
+
     def _lack(self, name: str, live: Any) -> Any:
         if name_class(type(live)) != name:
             self.unmade.add(name.replace(":", "."))
@@ -86,7 +100,7 @@ class Maker:
 
     def _claim(self, live: Any, kind: Any) -> bool:
         """Whether an object of this process can stand for a young object of the capture."""
-        if type(live) is not kind or id(live) in self._claimed or self._baseline.find(live) \
+        if type(live) is not kind or id(live) in self._claimed or self._baseline.has(live) \
                 or id(live) in self._retained:
             return False
         self._claimed.add(id(live))
@@ -131,6 +145,11 @@ class Maker:
     def _item_values(self, donor: Any, node: Any) -> List[Any]:
         if node[0] == "flat":
             return list(node[1])
+        if node[0] == "records":
+            path, count, blob = node[1]
+            data = self._blob(blob)
+            return list(map(self._find_records(path, count).__getitem__,
+                            memory.as_buffer(data).cast("B").cast("i")))
         present = list(items_of(donor) or ())
         values = [self.value(each, present[index] if index < len(present) else ABSENT)
                   for index, each in enumerate(node[1])]

@@ -2,7 +2,7 @@
 import ctypes
 import hashlib
 import sys
-from typing import Any, Optional, Tuple
+from typing import Any, Iterable, Iterator, List, Optional, Tuple
 
 import torch
 
@@ -12,6 +12,7 @@ from . import arrays
 
 Geometry = Tuple[int, int, Any, Any, Any]  # storage, offset, shape, strides, type
 _ROW = 1023  # An odd length notices that all signs have flipped.
+_PIECE_BYTES = 256 * 4 * _ROW
 
 
 def is_wrapper(tensor: Any) -> bool:
@@ -86,17 +87,49 @@ def as_buffer(data: Any) -> memoryview:
     return memoryview((ctypes.c_char * data.numel()).from_address(data.data_ptr()) if data.numel() else b"")
 
 
+def _sum_pieces(pieces: Iterable[Any]) -> Any:
+    """Sums the rows and the columns of the bytes that the pieces have together."""
+    columns: List[Any] = []
+    rows, rest = [], None
+    for piece in pieces:
+        data = torch.cat([rest, piece]) if rest is not None and len(rest) else piece
+        whole = data.numel() // (4 * _ROW) * 4 * _ROW
+        if whole:
+            numbers = data[:whole].view(torch.int32).view(-1, _ROW)
+            summed = numbers.sum(0, dtype=torch.int32)
+            columns = [columns[0].add_(summed) if columns else summed]
+            rows.append(numbers.sum(1, dtype=torch.int32))
+        rest = data[whole:]
+    return torch.cat([*(each.view(torch.uint8) for each in columns + rows), rest])
+
+
 def sums(data: Any) -> Any:
-    """Sums the rows and the columns of the bytes, on their device and at the speed of its memory."""
-    whole = data.numel() // (4 * _ROW) * 4 * _ROW
-    rows = data[:whole].view(torch.int32).view(-1, _ROW)
-    parts = [rows.sum(dimension, dtype=torch.int32).view(torch.uint8) for dimension in (0, 1) if whole]
-    return torch.cat([*parts, data[whole:]])
+    """Sums the bytes on their device. On the host, the second sum of a piece finds it in the cache."""
+    return _sum_pieces(data.split(_PIECE_BYTES) if data.is_cpu else [data])
+
+
+def _digest(summed: Any) -> str:
+    on_host = summed.cpu()
+    return hashlib.blake2b(as_buffer(on_host), digest_size=16).hexdigest()
 
 
 def checksum(data: Any) -> str:
-    summed = sums(data).cpu()
-    return hashlib.blake2b(as_buffer(summed), digest_size=16).hexdigest()
+    return _digest(sums(data))
+
+
+def _split_array(array: Any) -> Iterator[Any]:
+    if array.flags.c_contiguous or array.nbytes <= _PIECE_BYTES:
+        yield from array_bytes(array).split(_PIECE_BYTES)
+        return
+    count = max(1, len(array) * _PIECE_BYTES // array.nbytes)
+    for first in range(0, len(array), count):
+        yield from _split_array(array[first:first + count] if count > 1 else array[first, ...])
+
+
+def checksum_of_array(array: Any) -> str:
+    """Reads the array in the order of its memory, and copies only small pieces of one with gaps."""
+    axes = sorted(range(array.ndim), key=lambda axis: -abs(array.strides[axis]))
+    return _digest(_sum_pieces(_split_array(arrays.plain(array).transpose(axes))))
 
 
 def is_watched(array: Any) -> bool:

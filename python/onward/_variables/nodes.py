@@ -15,7 +15,7 @@ import torch
 
 from .._torch import torch_private
 from . import arrays, fields, functions, insides, memory, names, origins, protocol, rules, sharing
-from .baseline import FIELD, ITEM, KEYED, LONG, PLACE, Baseline, Contents, Entry, is_heavy
+from .baseline import FIELD, ITEM, KEYED, LONG, PLACE, RECORD, Baseline, Contents, Entry, is_heavy
 from .concurrency import QUEUES, complaint_row, is_at_work
 from .fields import ABSENT, is_a, is_flat, is_name, items_of, keys_of
 from .harmless import Young, harmless_row
@@ -23,6 +23,7 @@ from .names import name_class
 from .ownership import is_own_module
 from .rules import SCALARS, Kind
 from .shells import shell_row
+from .tables import Table
 
 KEEP = ["keep"]
 CHANGES = "changes, and onward cannot copy a {kind}"
@@ -69,6 +70,7 @@ class Nodes:
         self._paths: List[Any] = []
         self._path_numbers: Dict[int, int] = {}
         self._seen: Dict[int, Tuple[Any, Any]] = {}  # the node of each young object, which must stay alive
+        self._records: Dict[int, Entry] = {}  # the entries of the records that were met, by the records' ids
         self._objects: List[Any] = []
         self._iterators: List[Any] = []
         self._young_memories: Dict[Tuple[int, int], Any] = {}  # arrays and tensors, by address and size
@@ -88,6 +90,16 @@ class Nodes:
                                 self.path(key) if how == KEYED else key])
             number = self._path_numbers[id(entry)] = len(self._paths) - 1
         return number
+
+    def _record(self, table: Table, number: int) -> Entry:
+        address = id(table.records[number])
+        if address not in self._records:
+            self._records[address] = table.owner.child(RECORD, table.name(number))
+        return self._records[address]
+
+    def _find_record(self, address: int) -> Optional[Entry]:
+        found = self._baseline.index and self._baseline.index.find(address)
+        return self._record(*found) if found else None
 
     def _fits(self, size: int, device: Any = None) -> bool:
         if not self._is_light:
@@ -248,7 +260,11 @@ class Nodes:
         if items is None:
             return ["set", [self._inner(each) for each in list(value)]]
         if not is_map:
-            return ["list", self._list(items), value.maxlen if is_a(value, collections.deque) else None]
+            limit, tables = value.maxlen if is_a(value, collections.deque) else None, self._baseline.index
+            if is_long and tables and (found := tables.number(items)):
+                return ["records", [self.path(found[0].owner),
+                                    len(found[0].records), self._blob(found[1].view(torch.uint8))], limit]
+            return ["list", self._list(items), limit]
         old_keys = before.keys or [] if before else []
         places = {
             key if is_name(key) or type(key) is int else id(key): index for index, key in enumerate(old_keys)
@@ -275,9 +291,9 @@ class Nodes:
     def node(self, value: Any) -> Any:
         kind = type(value)
         if kind in SCALARS:
-            entry = self._baseline.by_id.get(value) if kind is int else None
+            entry = self._baseline.by_id.get(value) or self._find_record(value) if kind is int else None
             return ["id", self.path(entry)] if entry else value
-        entry = self._baseline.find(value)
+        entry = self._baseline.find(value) or self._find_record(id(value))
         if entry:
             return ["base", self.path(entry)]
         if id(value) in self._seen:

@@ -32,11 +32,6 @@ def _import(name: str, path: str) -> Any:
 class Restore(Maker):
     """`blob` returns the bytes of a blob as a tensor."""
 
-    def name(self, path: int) -> str:
-        parent, _, key = self._tree["paths"][path]
-        return str(key) if parent is None or self._tree["paths"][parent][0] is None else \
-            f"{self.name(parent)}.{key}"
-
     def load_memories(self, is_strict: bool = True) -> None:
         """Unless `is_strict`, this process may lack a variable, as one that only the main process makes."""
         constants = set(self._tree.get("small_constants", ()))
@@ -70,6 +65,8 @@ class Restore(Maker):
         found = {}
         for path, checksum in self._tree["constants"]:
             entry, value = self._entries[path], self.base(path)
+            if entry and entry.kind is Kind.ARRAY and "records" not in self._tree:
+                continue  # An earlier release has summed the array's bytes in another order.
             if entry and value is not ABSENT and entry.mark and checksum != (
                     self._baseline.checksums.get(entry.mark[0]) if entry.kind is Kind.TENSOR else entry.mark):
                 found[path] = checksum
@@ -99,6 +96,11 @@ class Restore(Maker):
         occupied = set(map(id, baseline.occupied()))
         left_out = {id(self.base(path)) for path in tree.get("left_out", ())}
         has_all = not tree["is_light"] or tree.get("has_models")
+        for table in baseline.tables if has_all else ():
+            if not baseline.is_ignored(table.owner, left_out):
+                table.undo()  # The repeated steps may have changed other records than the first start's.
+        for path, *parts in tree.get("records", ()):
+            self._load_record(path, *parts)
         for entry in baseline.entries:
             if id(entry) not in occupied and id(entry) not in changes:
                 continue
@@ -126,6 +128,15 @@ class Restore(Maker):
             figures.link_transforms(itertools.chain(self._made.values(), map(Entry.get, baseline.entries)))
         while self._unfinished:
             self._unfinished.pop(0)()
+
+    def _load_record(self, path: int, size: int, name: Any, items: Any, nodes: Dict[str, Any]) -> None:
+        parent, _, (number, _) = self._tree["paths"][path]
+        record = self._find_records(parent, size)[number]
+        if items is not None:
+            self._load_items(record, record, items, None)
+            return
+        object.__setattr__(record, "__class__", self._class(name, record) or type(record))
+        self._load_fields(record, fields.read(record), nodes, None)
 
     def _load_hidden(self, entry: Any, node: List[Any]) -> None:
         """The object stays itself if its __setstate__ can change it. Otherwise its holders get a new one."""

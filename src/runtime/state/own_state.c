@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -17,8 +18,8 @@
 #include "store/checkpoint/checkpoint_ragged.h"
 #include "store/checkpoint/slab.h"
 
-/* The early copies of a large state may take a thirtieth of the time. */
-enum { EARLY_COST_DIVISOR = 30 };
+/* The early copies may take a thirtieth of the time. Those of a small state also have a second. */
+enum { EARLY_COST_DIVISOR = 30, FREE_EARLY_NS = 1000000000 };
 
 /* Each part has one byte until it is restored or filled. */
 static int lay_out(void *context, const struct onward_role *role, struct onward_slab *slab)
@@ -148,7 +149,9 @@ int64_t own_state_longest_interval(const struct onward *ow, int64_t step_ns)
     const struct own_loan *loan = own_state_loan(ow);
     if (!loan || ow->complete_step == 0)
         return INT64_MAX;
-    int64_t least = loan->is_large ? EARLY_COST_DIVISOR * loan->filling_ns / step_ns : 0;
+    /* The intervals double, so the step's logarithm is the number of the copies so far. */
+    bool is_dear = (double)loan->filling_ns * log2(2 * (double)ow->complete_step) > FREE_EARLY_NS;
+    int64_t least = loan->is_large || is_dear ? EARLY_COST_DIVISOR * loan->filling_ns / step_ns : 0;
     return ow->complete_step > least ? ow->complete_step : least;
 }
 

@@ -36,11 +36,14 @@ def _describe(entry: Entry, name: str) -> Iterator[Tuple[str, Tuple[str, Optiona
         yield name, (_checksum(describe_opaque(value)), None)
     elif entry.kind is Kind.CALLS and not hasattr(value, "fileno"):
         yield name, (_checksum(digests.digest(rules.calls_row(type(value)).get(value))), None)
+    if entry.table:
+        yield f"{name}[...]", (_checksum(list(map(_checksum, entry.table.list_scalars()))), None)
     if entry.items and not entry.items.keys:
         yield name, (_checksum([each for each in entry.items.held if is_name(each)]), None)
     for contents, form in ((entry.fields, "{}.{}"), (entry.items, "{}[{!r}]")):
         for key, held in zip(contents.keys or (), contents.held) if contents else ():
-            if is_name(key) and type(held) is not Entry and (is_name(held) or type(held) is not int):
+            if is_name(key) and type(held) is not Entry and (
+                    is_name(held) or type(held) is not int and not (entry.table and contents is entry.items)):
                 yield form.format(name, key), (_checksum(held), None)
 
 
