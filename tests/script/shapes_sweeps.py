@@ -149,6 +149,21 @@ def starts_from_the_trial_before():
     return model
 
 
+def epochs_read_the_last_file():
+    """One file is emptied, one is replaced, and one has a new name in each epoch."""
+    model, optimizer = begin()
+    for epoch in range(20):
+        assert not epoch or read("last") == read("replaced") == read(f"epoch{epoch - 1}") == str(epoch - 1)
+        for _ in range(3):
+            update(model, optimizer, torch.randn(4, 4))
+            for name in ("last", "new", f"epoch{epoch}"):
+                write(name, str(epoch))
+            os.replace("new", "replaced")
+            if os.path.exists(f"epoch{epoch - 1}"):
+                os.remove(f"epoch{epoch - 1}")
+    return model, sorted(os.listdir())
+
+
 def long_after_short():
     model, optimizer = begin()
     for length in 8 * [3] + [30]:

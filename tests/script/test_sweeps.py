@@ -43,6 +43,16 @@ def test_bytes_of_a_waypoint_outlast_later_copies(task):
     assert made.start(58).result.get("value") == first.result["value"], made.text("work.err")
 
 
+def test_versions_that_no_restore_can_reach_are_freed(task):
+    """Each of the three files has a version from step 1, from each copy, and from the top of its epoch."""
+    made = task("shapes_sweeps.epochs_read_the_last_file")
+    first = made.start(saves=lambda step: step in (11, 35))
+    assert len(list((made.run / "files" / "kept").glob("*_*"))) <= 3 * 5
+    for step in (35, 11):
+        again = made.start(step, saves=lambda _: False)
+        assert (again.warnings, again.result) == ([], {**first.result, "ticks": again.result["ticks"]})
+
+
 @pytest.fixture
 def dear_light_copies(monkeypatch):
     for name, value in (("_LIGHT_SHARE", 0), ("_FREE_S", 0), ("_LONG_TURN_SHARE", 1e-9)):

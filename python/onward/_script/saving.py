@@ -109,6 +109,8 @@ class Saver:
         loop.most_unsaved_steps, loop.unsaved_steps = max(loop.most_unsaved_steps, loop.unsaved_steps), 0
         is_wanted = self.is_wanted or self._can_afford(loop)
         loop.top_copy, loop.head_copy, loop.optimizers_before = None, None, self._updates.optimizers_made
+        if not self._place.suspended:  # The loops of a generator have waypoints, too.
+            files.drop_waypoints(self._list_waypoints())
         if turn_s < self._find_long_turn_s() and not is_wanted:
             return
         self._top_s = 0.0

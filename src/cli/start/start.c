@@ -276,6 +276,9 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
         line_files_try(
             (struct line_call){.action = LINE_FAILED, .run_directory = rundir_path(rundir)});
     job_outputs_close(result.has_moved);
+    if (!result.has_moved && !strcmp(result.state, "complete"))
+        line_files_try(
+            (struct line_call){.action = LINE_PRUNE, .run_directory = rundir_path(rundir)});
     if (result.has_moved) {
         notify_hand_over(notify);
         return ending_follow(options, &paths->succession, rundir, &result);

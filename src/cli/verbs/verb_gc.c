@@ -152,6 +152,9 @@ static int look_at_task(struct gc *gc, const char *task, struct error *error)
         code = look_at_checkpoints(gc, rundir_path(rundir), task, error);
     if (code == ONWARD_OK && standing.complete && (gc->removes || !standing.owned))
         look_at_kept_outputs(gc, rundir_path(rundir), task);
+    if (code == ONWARD_OK && standing.complete && gc->removes)
+        line_files_try(
+            (struct line_call){.action = LINE_PRUNE, .run_directory = rundir_path(rundir)});
     if (record.copies.directory && *record.copies.directory)
         note_local_directory(gc, record.copies.directory);
     task_record_clear(&record);

@@ -37,7 +37,7 @@ int line_files_call(struct line_call call, struct error *error)
 {
     static __typeof__(&onward_files_line) function;
     char path[PATH_MAX];
-    if (call.action == LINE_FAILED)
+    if (call.action == LINE_FAILED || call.action == LINE_PRUNE)
         snprintf(path, sizeof path, "%s/files", call.run_directory);
     else
         line_files_path(path, call.run_directory, "");

@@ -15,6 +15,7 @@
 #include "preload/files/files.h"
 #include "preload/files/first_inputs.h"
 #include "preload/files/follow.h"
+#include "preload/files/kept.h"
 #include "preload/files/made_inputs.h"
 #include "preload/files/prepared.h"
 #include "preload/files/sandbox.h"
@@ -374,6 +375,39 @@ long call_note_result(long result)
         noted_errno = errno;
     }
     return result;
+}
+
+static bool lacks_room(long result)
+{
+    return result < 0 && (errno == ENOSPC || errno == EDQUOT) && !files_are_repeated();
+}
+
+bool call_frees_room(const struct call *call, long result)
+{
+    char folder[PATH_MAX];
+    struct stat status;
+    int reason = errno;
+    bool has_freed = lacks_room(result) && call->is_locked && call->is_followed &&
+                     path_join(folder, call->canonical, "") && path_go_up(folder) &&
+                     stat(folder, &status) == 0 && status.st_dev == files.run_device &&
+                     kept_free(0);
+    errno = reason;
+    return has_freed;
+}
+
+bool call_write_frees_room(int fd, long result, int64_t length)
+{
+    struct stat status;
+    int reason = errno;
+    if (!lacks_room(result) || !follow_may_know(fd) || !call_is_watched())
+        return false;
+    call_lock();
+    bool has_freed = follow_path(fd) && fstat(fd, &status) == 0 &&
+                     status.st_dev == files.run_device &&
+                     kept_free(length < KEPT_MOST_COPIED ? length : 0);
+    files_unlock();
+    errno = reason;
+    return has_freed;
 }
 
 int onward_files_take_error(void)

@@ -87,6 +87,11 @@ void call_end(struct call *call, long result);
 /* Returns the result. If that is negative, onward_files_take_error may tell of errno. */
 long call_note_result(long result);
 
+/* Return true if an operation has failed for lack of disk space, and onward has freed some of its
+ * own. The wrapper then repeats the operation. The first is for use before call_end. */
+bool call_frees_room(const struct call *call, long result);
+bool call_write_frees_room(int fd, long result, int64_t length);
+
 /* Does the whole of renameat2. `next` is the wrapped function. */
 int call_rename(int from_directory, const char *from, int to_directory, const char *to,
                 unsigned flags, int (*next)(int, const char *, int, const char *, unsigned));

@@ -185,7 +185,17 @@ int onward_files_pass_waypoint(struct onward_files_waypoint *waypoint)
                                                    journal_next_time_ns()};
         files.progress->waypoint = waypoint->number;
         follow_pass_waypoint();
+        kept_pass_waypoint(waypoint->time_ns);
     }
+    files_unlock();
+    return code;
+}
+
+int onward_files_drop_waypoints(const struct onward_files_waypoint *last)
+{
+    int code = enter("onward_files_drop_waypoints");
+    if (code == ONWARD_OK && files.phase == FILES_FOLLOWING)
+        kept_drop_waypoints(last->start == files.start ? last->time_ns : 0);
     files_unlock();
     return code;
 }
@@ -282,8 +292,7 @@ static int note(int64_t step)
         entry_encode(&newest_record, head, files.run, "");
         update_mirror();
     }
-    if (files.rank == 0)
-        kept_prune();
+    kept_note();
     return newest_record.has_failed
                ? error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the record of the files")
                : ONWARD_OK;
@@ -307,6 +316,8 @@ void onward_files_end(void)
     files_lock();
     if (files.job.is_on && files.phase == FILES_FOLLOWING && !*files.candidate)
         update_mirror();
+    if (files.phase == FILES_FOLLOWING && !*files.candidate)
+        kept_end();
     files_unlock();
 }
 

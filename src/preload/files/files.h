@@ -64,6 +64,9 @@ struct onward_files_waypoint {
 ONWARD_FILES_API int onward_files_pass_waypoint(struct onward_files_waypoint *waypoint);
 /* A restore of the next note will need this waypoint. Errors: ORDER. */
 ONWARD_FILES_API int onward_files_keep_waypoint(const struct onward_files_waypoint *waypoint);
+/* No later note needs a waypoint that was passed after this one, which may be all zeros.
+ * Errors: ORDER. */
+ONWARD_FILES_API int onward_files_drop_waypoints(const struct onward_files_waypoint *last);
 /* A restoring start sees the files as they were at that waypoint. After a call with 0, the files of
  * the copy show below its own writes again. Errors: ORDER, MEMORY. */
 ONWARD_FILES_API int onward_files_repeat_waypoint(int64_t number);

@@ -6,6 +6,7 @@
 #include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <time.h>
@@ -255,6 +256,7 @@ static void preserve(struct row *row, int fd, struct range range)
 {
     struct file *file = row->value;
     char blob[PATH_MAX];
+    struct stat status;
     if (is_saved(file, range))
         return;
     range.from -= range.from % BLOCK_BYTES;
@@ -264,8 +266,8 @@ static void preserve(struct row *row, int fd, struct range range)
     bool is_whole = range.from == 0 && range.to == file->noted && file->saved_bytes == 0;
     bool is_readable = fd >= 0 && (fcntl(fd, F_GETFL) & (O_ACCMODE | O_DIRECT)) == O_RDWR;
     int in = is_readable ? fd : open(row->path, O_RDONLY | O_CLOEXEC);
-    bool is_kept = in >= 0 && file->saved_bytes <= KEPT_MOST_COPIED &&
-                   kept_name(blob, file->since_s) &&
+    bool is_kept = in >= 0 && file->saved_bytes <= KEPT_MOST_COPIED && fstat(in, &status) == 0 &&
+                   kept_name(blob, file->since_s, is_whole ? &status : NULL) &&
                    ((is_whole && mirror_lend(row->path, blob)) ||
                     kept_copy(in, range.from, range.to - range.from, blob));
     if (in >= 0 && !is_readable)
@@ -281,6 +283,8 @@ static void preserve(struct row *row, int fd, struct range range)
         file->saved[file->saved_count++] = range;
     if (is_whole)
         file->since_s = time(NULL);
+    if (is_whole && is_kept)
+        kept_add_birth(&status);
 }
 
 static bool add_create(const char *path, bool has_ranges)
@@ -326,8 +330,8 @@ static bool renew(const char *path, const struct stat *status)
     if (status->st_size <= RENAMED_BYTES || status->st_nlink != 1 + mirror_links_count(status) ||
         status->st_uid != geteuid() || status->st_dev != files.run_device ||
         access(path, W_OK) != 0 || is_new(row, status) || is_open(row) ||
-        !kept_name(blob, kept_since(path, status)) || !journal_add(ENTRY_MOVE, path, blob, 0) ||
-        rename(path, blob) != 0)
+        !kept_name(blob, kept_since(path, status), status) ||
+        !journal_add(ENTRY_MOVE, path, blob, 0) || rename(path, blob) != 0)
         return false;
     /* Another rank may have been faster, and this is its new file. */
     if (lstat(blob, &moved) == 0 && moved.st_ino != status->st_ino && rename(blob, path) == 0) {
@@ -358,6 +362,20 @@ void follow_truncate(const char *path, int64_t length)
     preserve(row, -1, (struct range){length, INT64_MAX});
 }
 
+/* The program counts on the room of a file that it has emptied. A failed write of stdio reaches no
+ * wrapper, so that room has to be there beforehand. */
+static void leave_room(const struct stat *emptied)
+{
+    struct statvfs system;
+    if (emptied->st_size <= SMALL_BYTES || emptied->st_dev != files.run_device ||
+        statvfs(files.run, &system) != 0 || system.f_blocks == 0)
+        return;
+    double lacking_bytes =
+        (double)emptied->st_blocks * 512 - (double)system.f_bavail * system.f_frsize;
+    if (lacking_bytes > 0)
+        kept_free((int64_t)lacking_bytes);
+}
+
 bool follow_open(const char *path, int flags)
 {
     struct stat status;
@@ -370,6 +388,7 @@ bool follow_open(const char *path, int flags)
     hold(path, false);
     if (!renew(path, &status))
         follow_truncate(path, 0);
+    leave_room(&status);
     return false;
 }
 
@@ -397,6 +416,8 @@ void follow_opened(int fd, const char *path, bool is_changed, bool is_created)
         end_ranges(row, &status);
     if (family_is_child() && is_changed)
         children_opened(fd, path, status.st_ino, appends);
+    if (is_created)
+        kept_add_birth(&status);
     if (is_created || (is_changed && files_are_repeated())) {
         expose(file, 0);
         file->is_changed = file->is_new = true;
@@ -564,7 +585,8 @@ void follow_remove(const char *path, bool is_replaced, char *aside)
     if (is_replaced || status.st_mtime >= files.task_begin_s - 1)
         hold(path, false);
     if ((!S_ISREG(status.st_mode) && !S_ISLNK(status.st_mode)) ||
-        is_new(table_find(&active, path), &status) || !kept_name(blob, kept_since(path, &status)) ||
+        is_new(table_find(&active, path), &status) ||
+        !kept_name(blob, kept_since(path, &status), &status) ||
         !journal_add(ENTRY_MOVE, path, blob, 0))
         return;
     /* Readers of a file that is replaced expect to find the old or the new one at any time. */

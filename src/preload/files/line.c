@@ -10,6 +10,7 @@
 
 #include "base/match.h"
 #include "preload/files/job.h"
+#include "preload/files/kept.h"
 #include "preload/files/made_inputs.h"
 #include "preload/files/mirror.h"
 #include "preload/files/mirror_links.h"
@@ -329,7 +330,9 @@ int onward_files_line(const struct line_call *call, struct error *error)
     if (code == ONWARD_OK && call->action == LINE_FAILED) {
         files.job.is_on = false; /* The mirror stays at the saved state. */
         code = rollback_take_back();
-    } else if (code == ONWARD_OK && (files.job.is_on || call->action == LINE_BEGIN))
+    } else if (code == ONWARD_OK && call->action == LINE_PRUNE)
+        kept_prune_complete();
+    else if (code == ONWARD_OK && (files.job.is_on || call->action == LINE_BEGIN))
         code = actions[call->action](&line);
     mirror_close();
     table_clear(&line.index.outputs);

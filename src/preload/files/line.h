@@ -20,7 +20,8 @@ enum line_action {
     LINE_LIST_NEW,  /* Tells those that the line has written in this allocation, apart from logs. */
     LINE_LIST_NODES, /* Tells the index of each node that needs LINE_ON_NODE. */
     LINE_DISCARD,    /* Frees all room. A lost output can still be named. */
-    LINE_FAILED      /* Undoes the rollbacks of failed restores. Also outside of a job. */
+    LINE_PRUNE, /* Frees the versions that a complete task does not need. Also outside of a job. */
+    LINE_FAILED /* Undoes the rollbacks of failed restores. Also outside of a job. */
 };
 
 struct line_call {

@@ -31,9 +31,10 @@ enum { TEMPLATE_LETTERS = 6, MOST_NAME_TRIES = 100 };
     {                                                                                              \
         struct call call;                                                                          \
         READ_MODE(mode, flags)                                                                     \
-        int fd = call_begin(&call, INTENT_OPEN, directory, path, flags)                            \
-                     ? NEXT(name)(__VA_ARGS__, flags, mode)                                        \
-                     : call.result;                                                                \
+        bool goes_on = call_begin(&call, INTENT_OPEN, directory, path, flags);                     \
+        int fd = call.result;                                                                      \
+        while (goes_on)                                                                            \
+            goes_on = call_frees_room(&call, fd = NEXT(name)(__VA_ARGS__, flags, mode));           \
         call_end(&call, fd);                                                                       \
         return fd;                                                                                 \
     }
@@ -83,7 +84,10 @@ WRAPPER(FILE *, fopen, const char *path, const char *mode)
 {
     struct call call;
     bool goes_on = call_begin(&call, INTENT_OPEN, AT_FDCWD, path, flags_of(mode));
-    return end_stream(&call, goes_on ? NEXT(fopen)(call.path, mode) : NULL);
+    FILE *stream = NULL;
+    while (goes_on)
+        goes_on = call_frees_room(&call, (stream = NEXT(fopen)(call.path, mode)) ? 0 : -1);
+    return end_stream(&call, stream);
 }
 
 WRAPPER(FILE *, freopen, const char *path, const char *mode, FILE *stream)
@@ -231,17 +235,22 @@ static int64_t total_length(const struct iovec *pieces, int count)
     return length;
 }
 
+/* Defines `result`, which gets that of the wrapped function. */
+#define WRITE(type, fd, offset, length, operation)                                                 \
+    type result = -1;                                                                              \
+    for (bool goes_on = call_write(fd, offset, length); goes_on;)                                  \
+    goes_on = call_write_frees_room(fd, result = (operation), length)
+
 WRAPPER(ssize_t, write, int fd, const void *bytes, size_t size)
 {
-    ssize_t result = call_write(fd, -1, (int64_t)size) ? NEXT(write)(fd, bytes, size) : -1;
+    WRITE(ssize_t, fd, -1, (int64_t)size, NEXT(write)(fd, bytes, size));
     call_written(fd, result, bytes, size);
     return call_note_result(result);
 }
 
 WRAPPER(ssize_t, writev, int fd, const struct iovec *pieces, int count)
 {
-    ssize_t result =
-        call_write(fd, -1, total_length(pieces, count)) ? NEXT(writev)(fd, pieces, count) : -1;
+    WRITE(ssize_t, fd, -1, total_length(pieces, count), NEXT(writev)(fd, pieces, count));
     if (result > 0)
         call_written(fd, result, pieces->iov_base, pieces->iov_len);
     return call_note_result(result);
@@ -250,8 +259,8 @@ WRAPPER(ssize_t, writev, int fd, const struct iovec *pieces, int count)
 #define WRITES(type, name, fd, offset, length, parameters, arguments)                              \
     WRAPPER(type, name, LIST parameters)                                                           \
     {                                                                                              \
-        return (type)call_note_result(                                                             \
-            call_write(fd, offset, (int64_t)(length)) ? NEXT(name) arguments : -1);                \
+        WRITE(type, fd, offset, (int64_t)(length), NEXT(name) arguments);                          \
+        return (type)call_note_result(result);                                                     \
     }
 #define AT_MOST(size) ((size) < INT64_MAX ? (size) : INT64_MAX)
 #define DUPLICATES(name, closed, parameters, arguments)                                            \

@@ -199,6 +199,12 @@ def pass_waypoint(number: int) -> Dict[str, Any]:
     return {"files": list(waypoint), "sqlite": sqlite.note()}
 
 
+def drop_waypoints(needed: Sequence[Dict[str, Any]]) -> None:
+    """No later note needs a waypoint that the script has passed after these."""
+    last = max((each["files"] for each in needed), key=lambda each: (each[1], each[3]), default=())
+    check(library.onward_files_drop_waypoints(_Waypoint(*last)))
+
+
 def repeat_waypoint(waypoint: Optional[Dict[str, Any]]) -> None:
     """Shows the files as they were at that waypoint. None shows those of the restored step again."""
     check(library.onward_files_repeat_waypoint(ctypes.c_int64(waypoint["files"][0] if waypoint else 0)))

@@ -243,6 +243,23 @@ START_TEST(a_checkpoint_keeps_its_files_within_the_room)
 }
 END_TEST
 
+START_TEST(a_checkpoint_keeps_no_later_version)
+{
+    DO(mkdir("run/ckpt", 0777));
+    put("run/ckpt/step-00000005.h5", "w", "");
+    DO(utimes("run/ckpt/step-00000005.h5", (struct timeval[]){{4e9, 0}, {4e9, 0}}));
+    START (1, FRESH) {
+        arrive();
+        rewrite_status(100);
+    }
+    ck_assert_uint_lt(strlen(matching("run/files/kept/*")), 20 * 50);
+    START (2, 5) {
+        ck_assert_ptr_null(onward_files_warning());
+    }
+    HOLDS("status", "5");
+}
+END_TEST
+
 START_TEST(a_record_does_not_grow_with_finished_files)
 {
     START (1, FRESH) {
@@ -417,6 +434,7 @@ int main(void)
                             a_large_file_is_renamed_and_not_copied,
                             only_what_a_restore_may_need_is_kept,
                             a_checkpoint_keeps_its_files_within_the_room,
+                            a_checkpoint_keeps_no_later_version,
                             a_record_does_not_grow_with_finished_files,
                             ranks_append_to_one_file,
                             a_forked_child_is_followed,
