@@ -3,7 +3,6 @@
 A file is judged together with all of the user's files that it imports, also those that have not run yet.
 flows.py reads each file, and has the terms. A loop that is left out wrongly costs a restart (updates.py).
 """
-import collections
 import contextlib
 import functools
 import importlib.machinery
@@ -17,6 +16,9 @@ from .flows import (CALL, DRIVER, FIT, GRADIENT, ITERATOR, LASTING, NAME, NEW, P
                     Position)
 
 _MOST_FOLDERS_UP = 3  # Scripts add the folders around them to sys.path.
+# Of files that the script has not imported yet. A library's checkout names far more than any script uses.
+_MOST_AHEAD_BYTES = 4 << 20
+_FLOWING = (CALL, PULL, ITERATOR, LASTING)
 
 
 class Marks(NamedTuple):
@@ -53,72 +55,86 @@ def _list_imported(path: str, file: File) -> Iterator[str]:
                                  for root in roots for count in range(len(names))))
 
 
+class _Facts:
+    """All that follows from the given facts, in the files that have been added."""
+
+    def __init__(self, graph: File, *given: str) -> None:
+        self.found, self._graph = set(given), graph
+
+    def _list_results(self, fact: str, file: File) -> Iterator[str]:
+        letter, key = fact[0], fact[1:]
+        yield from file.rules.get(fact, ())
+        if letter in _FLOWING:
+            yield from (letter + each for each in file.flows.get(key, ()))
+        if letter == ITERATOR and (key[0] == "." or self._graph.homes.get(key) in self.found):
+            yield LASTING + key
+        elif letter == ITERATOR and key in self._graph.homes:  # Its function may yet turn out to train.
+            self._graph.rules[self._graph.homes[key]].append(LASTING + key)
+
+    def conclude(self, facts: Iterable[str]) -> None:
+        waiting = list(facts)
+        for fact in waiting:
+            if fact not in self.found:
+                self.found.add(fact)
+                waiting += self._list_results(fact, self._graph)
+
+    def add(self, file: File) -> None:
+        """The graph has the file already."""
+        causes = self.found.intersection([*file.rules, *(letter + key for key in file.flows
+                                                         for letter in _FLOWING)])
+        self.conclude([result for cause in causes for result in self._list_results(cause, file)])
+
+
 class Project:
     """The files that have been read so far."""
 
     def __init__(self) -> None:
-        self._files: Dict[str, File] = {}
-        self._marks: Dict[Tuple[str, bytes], Marks] = {}
-        self._flows: Dict[str, List[str]] = collections.defaultdict(list)
-        self._rules: Dict[str, List[str]] = collections.defaultdict(list)
-        self._homes: Dict[str, str] = {}
-        self._defined: Set[str] = set()
-        self._names: Set[str] = set()  # the facts of the kinds NAME and DRIVER that some call has
-        self._sources: Dict[str, bytes] = {}
+        self._graph = flows.begin_file()
+        self._sure = _Facts(self._graph, GRADIENT, FIT)
+        self._likely = _Facts(self._graph, GRADIENT, FIT, UPDATE, ITERATOR + NEW, LASTING + UNKNOWN)
+        self._names: Set[str] = set()  # the facts of the kinds NAME and DRIVER that new files ask for
+        self._files: Dict[str, Tuple[int, File]] = {}  # with the hash of the source, and without the graph
+        self._marks: Dict[Tuple[str, int], Marks] = {}
+        self._ahead_bytes = 0
 
     def _add(self, path: str, source: bytes, keep: cache.Keep) -> None:
-        self._sources[path] = source
-        file = self._files[path] = File(*keep(path, "flows", source, lambda: flows.read(source, path)))
-        for whole, part in ((self._flows, file.flows), (self._rules, file.rules)):
+        file, graph = File(*keep(path, "flows", source, lambda: flows.read(source, path))), self._graph
+        self._files[path] = hash(source), file._replace(flows={}, rules={}, homes={}, defined=set())
+        for whole, part in ((graph.flows, file.flows), (graph.rules, file.rules)):
             for key, targets in part.items():
                 whole[key] += targets
-        self._homes.update(file.homes)
-        self._defined |= file.defined
+        graph.homes.update(file.homes)
+        graph.defined.update(file.defined)
         self._names.update(fact for facts in (file.rules, *file.loops.values()) for fact in facts
                            if fact[0] in (NAME, DRIVER))
-        vars(self).pop("_facts", None)
+        self._sure.add(file)
+        self._likely.add(file)
 
     def _add_with_imports(self, path: str, source: bytes, keep: cache.Keep) -> None:
         self._add(path, source, keep)
         importers = [path]
         for importer in importers:
-            for each in _list_imported(importer, self._files[importer]):
-                if each not in self._sources:
+            for each in _list_imported(importer, self._files[importer][1]):
+                if each not in self._files and self._ahead_bytes < _MOST_AHEAD_BYTES:
                     # Python tells the user of a bad file, if the script ever imports that file.
                     with contextlib.suppress(OSError, SyntaxError, ValueError, RecursionError):
-                        loader = importlib.machinery.SourceFileLoader("", each)
-                        self._add(each, loader.get_data(each), cache.keep)
+                        imported = importlib.machinery.SourceFileLoader("", each).get_data(each)
+                        self._ahead_bytes += len(imported)
+                        self._add(each, imported, cache.keep)
                         importers.append(each)
-
-    def _conclude(self, given: Iterable[str]) -> Set[str]:
-        found = set(given)
-        waiting = list(found)
-        for fact in waiting:
-            letter, key = fact[0], fact[1:]
-            targets = self._flows.get(key, ()) if letter in (CALL, PULL, ITERATOR, LASTING) else ()
-            new = {*self._rules.get(fact, ()), *(letter + each for each in targets)} - found
-            found |= new
-            waiting += new
-        return found
-
-    @functools.cached_property
-    def _facts(self) -> Tuple[Set[str], Set[str]]:
-        """Returns what follows from gradients alone, and what follows from all evidence."""
-        names = [each for each in self._names if each[1:] not in self._defined
-                 and (each[0] == NAME or GRADIENT not in self._defined)]
-        facts = self._conclude([GRADIENT, FIT, UPDATE, ITERATOR + NEW, *names])
-        lasting = [LASTING + fact[1:] for fact in facts
-                   if fact[0] == ITERATOR and (fact[1] == "." or self._homes.get(fact[1:]) in facts)]
-        return self._conclude([GRADIENT, FIT]), facts | self._conclude([LASTING + UNKNOWN, *lasting])
+        defined = self._graph.defined
+        self._likely.conclude(each for each in self._names
+                              if each[1:] not in defined and (each[0] == NAME or GRADIENT not in defined))
+        self._names.clear()
 
     def mark(self, path: str, source: bytes, keep: cache.Keep) -> Marks:
         """A file keeps its first marks, since a restore looks for a function in the code of its module."""
-        if (path, source) not in self._marks:
-            if self._sources.get(path) != source:
+        if (path, hash(source)) not in self._marks:
+            if path not in self._files or self._files[path][0] != hash(source):
                 self._add_with_imports(path, source, keep)
-            file, (sure, likely) = self._files[path], self._facts
+            file, sure, likely = self._files[path][1], self._sure.found, self._likely.found
             # A comprehension that is followed keeps its items as state, so it needs the better evidence.
-            self._marks[path, source] = Marks(*(
+            self._marks[path, hash(source)] = Marks(*(
                 frozenset(place for place, causes in places.items() if not facts.isdisjoint(causes))
                 for places, facts in ((file.loops, likely), (file.makers, sure), (file.takers, likely))))
-        return self._marks[path, source]
+        return self._marks[path, hash(source)]

@@ -1,8 +1,8 @@
 """Reads from one file's syntax where its values go, and what its loops call. evidence.py joins the files.
 
-A *key* names something that holds a value. Other files share the keys that have no path in them:
+A *key* names what holds a value. Files share the keys that do not begin with a file's checksum:
 
-    PATH:LINE:name    a variable of the function at that line, or with line 0 of the module
+    FILE:LINE:name    a variable of the function at that line, or with line 0 of the module
     .name             an attribute of any object, class or module
     name()            the result of any function of that name
     name(0, name(x    its first argument, and its argument `x`
@@ -14,7 +14,9 @@ import ast
 import builtins
 import collections
 import itertools
+import os
 import re
+import zlib
 from typing import Any, Dict, Iterable, List, NamedTuple, Optional, Set, Tuple
 
 from .library_loops import COUNTS, TRAINS
@@ -54,6 +56,10 @@ class File(NamedTuple):
     loops: Dict[Position, List[str]]  # Each trains if one of its facts holds.
     makers: Dict[Position, List[str]]  # the same for generators and comprehensions
     takers: Dict[Position, List[str]]  # the same for `for`, iter and next: each meets a lasting iterator
+
+
+def begin_file() -> File:
+    return File(collections.defaultdict(list), collections.defaultdict(list), {}, set(), [], {}, {}, {})
 
 
 def position(node: Any) -> Position:
@@ -114,13 +120,12 @@ class _Reader:
     """Each method that has the name of a node returns the keys that the node's value may come from."""
 
     def __init__(self, tree: ast.Module, path: str) -> None:
-        self.file = File(collections.defaultdict(list), collections.defaultdict(list), {}, set(), [], {}, {},
-                         {})
-        self._path = path
+        self.file = begin_file()
+        self._path = f"{zlib.crc32(os.fsencode(path)):x}"
         self._counts_steps = False  # A loop around this node seems to count steps, epochs or the like.
         self._loops: List[Any] = []  # around this node
         self._broken: List[Position] = []  # the `for` loops that may leave items behind
-        self._scope = self._module = _Scope(tree, None, f"{path}:0:")
+        self._scope = self._module = _Scope(tree, None, f"{self._path}:0:")
         self._read_body(self._scope)
         for name in self._scope.bound:
             self._flow([self._scope.prefix + name], ["." + name])
@@ -130,7 +135,7 @@ class _Reader:
             self.file.flows[source] += targets
 
     def _rule(self, causes: Iterable[str], results: List[str]) -> None:
-        for cause in set(causes):
+        for cause in set(causes) if results else ():
             self.file.rules[cause] += results
 
     def _key(self, name: str) -> str:
@@ -205,6 +210,10 @@ class _Reader:
     def YieldFrom(self, node: ast.YieldFrom) -> List[str]:
         self._scope.effects += _facts(PULL, self._read(node.value))
         return []
+
+    def If(self, node: ast.If) -> List[str]:
+        self._read([] if _name(node.test) == "TYPE_CHECKING" else [node.test, node.body])
+        return self._read(node.orelse)
 
     def Import(self, node: ast.Import) -> List[str]:
         self.file.imports.extend((0, each.name) for each in node.names)
