@@ -139,8 +139,6 @@ void requests_look_for_early_stop(struct requests *requests)
     struct run_request request;
     double now_s = clock_now_s();
     bool found = false;
-    /* Once a stop is known, the request that waits is the launcher's own. A program that opens its
-     * task before the kill needs that one. */
     if (requests->task->supervisor.stop.is_asked || now_s < requests->stop_look_s ||
         now_s - requests->task->supervisor.run.begun_s < opening_s ||
         !supervisor_has_nothing_to_save(&requests->task->supervisor))
@@ -177,7 +175,7 @@ void requests_answer_while_waiting(struct requests *requests)
 }
 
 /* Remembers an accepted checkpoint request, so that it is repeated after a restart if no commit
- * has met it. A task whose steps count seconds, such as a gang, is exempt. */
+ * has met it. A task whose steps count seconds is exempt. */
 static void note_checkpoint(struct requests *requests, const json_t *event)
 {
     bool is_endless = requests->task->watch.status.step_count >= RUNDIR_ENDLESS_STEPS;
