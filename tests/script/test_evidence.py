@@ -73,6 +73,41 @@ def search(points):
     for each in points:
         objective(each)
 """,
+    "shared names": """
+class Trainer:
+    def train(self):
+        helpers.descend(1)
+    def step(self):
+        self.train()
+    def update(self):
+        self.train()
+    def items(self):
+        return self.step()
+    def changed_by_text(self, names):
+        for name in names:
+            phase = getattr(self, name)
+            phase()
+    def describe(self, names):
+        for name in names:
+            print(getattr(self, name))
+class Meter:
+    def append(self, value):
+        self.step = value
+    def show(self, config, table):
+        for key, value in table.items():
+            show_all(config.train.sizes, self.step)
+def changed_by_update(agent):
+    for _ in "ab":
+        agent.update()
+def count(texts):
+    seen = set()
+    for text in texts:
+        seen.update(text)
+def show_all(section, step):
+    for each in section:
+        print(each, step)
+[].append(Trainer.train)
+""",
     "other files": """
 from helpers import Agent, Stepper, descend as go
 def changed_by_alias():

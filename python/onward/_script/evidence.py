@@ -12,8 +12,8 @@ from typing import Dict, FrozenSet, Iterable, Iterator, List, NamedTuple, Set, T
 
 from .._variables.ownership import is_own_file
 from . import cache, flows
-from .flows import (CALL, DRIVER, FIT, GRADIENT, ITERATOR, LASTING, NAME, NEW, PULL, UNKNOWN, UPDATE, File,
-                    Position)
+from .flows import (CALL, DRIVER, FIT, GRADIENT, ITERATOR, LASTING, LOOKUP, NAME, NEW, PULL, UNKNOWN, UPDATE,
+                    File, Position)
 
 _MOST_FOLDERS_UP = 3  # Scripts add the folders around them to sys.path.
 # Of files that the script has not imported yet. A library's checkout names far more than any script uses.
@@ -55,11 +55,16 @@ def _list_imported(path: str, file: File) -> Iterator[str]:
                                  for root in roots for count in range(len(names))))
 
 
-class _Facts:
-    """All that follows from the given facts, in the files that have been added."""
+def _select(places: Dict[Position, List[str]], facts: List[Set[str]]) -> FrozenSet[Position]:
+    return frozenset(place for place, causes in places.items()
+                     if not all(each.isdisjoint(causes) for each in facts))
 
-    def __init__(self, graph: File, *given: str) -> None:
-        self.found, self._graph = set(given), graph
+
+class _Facts:
+    """All that follows from the given facts, except by way of facts with the letter `left_out`."""
+
+    def __init__(self, graph: File, left_out: str, *given: str) -> None:
+        self.found, self._graph, self._left_out = set(given), graph, left_out
 
     def _list_results(self, fact: str, file: File) -> Iterator[str]:
         letter, key = fact[0], fact[1:]
@@ -74,7 +79,7 @@ class _Facts:
     def conclude(self, facts: Iterable[str]) -> None:
         waiting = list(facts)
         for fact in waiting:
-            if fact not in self.found:
+            if fact not in self.found and fact[0] != self._left_out:
                 self.found.add(fact)
                 waiting += self._list_results(fact, self._graph)
 
@@ -90,8 +95,9 @@ class Project:
 
     def __init__(self) -> None:
         self._graph = flows.begin_file()
-        self._sure = _Facts(self._graph, GRADIENT, FIT)
-        self._likely = _Facts(self._graph, GRADIENT, FIT, UPDATE, ITERATOR + NEW, LASTING + UNKNOWN)
+        self._sure = _Facts(self._graph, LASTING, GRADIENT, FIT)
+        self._likely = _Facts(self._graph, PULL, GRADIENT, FIT, UPDATE, LOOKUP, ITERATOR + NEW,
+                              LASTING + UNKNOWN)
         self._names: Set[str] = set()  # the facts of the kinds NAME and DRIVER that new files ask for
         self._files: Dict[str, Tuple[int, File]] = {}  # with the hash of the source, and without the graph
         self._marks: Dict[Tuple[str, int], Marks] = {}
@@ -132,9 +138,9 @@ class Project:
         if (path, hash(source)) not in self._marks:
             if path not in self._files or self._files[path][0] != hash(source):
                 self._add_with_imports(path, source, keep)
-            file, sure, likely = self._files[path][1], self._sure.found, self._likely.found
+            file, sure = self._files[path][1], [self._sure.found]
+            likely = [*sure, self._likely.found]
             # A comprehension that is followed keeps its items as state, so it needs the better evidence.
-            self._marks[path, hash(source)] = Marks(*(
-                frozenset(place for place, causes in places.items() if not facts.isdisjoint(causes))
-                for places, facts in ((file.loops, likely), (file.makers, sure), (file.takers, likely))))
+            self._marks[path, hash(source)] = Marks(
+                _select(file.loops, likely), _select(file.makers, sure), _select(file.takers, likely))
         return self._marks[path, hash(source)]

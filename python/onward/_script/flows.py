@@ -13,6 +13,7 @@ and a *rule* leads from one fact to another. A container has the facts of its it
 import ast
 import builtins
 import collections
+import io
 import itertools
 import os
 import re
@@ -22,7 +23,7 @@ from typing import Any, Dict, Iterable, List, NamedTuple, Optional, Set, Tuple
 from .library_loops import COUNTS, TRAINS
 
 CALL = "C"  # Calling it trains.
-DEFINITION = "D"  # The same, and the key is that of the function's own definition.
+DEFINITION = "D"  # The key is the name of a function that trains. Any data may have the same name.
 PULL = "P"  # Taking its items trains.
 ITERATOR = "I"  # It is an iterator.
 LASTING = "L"  # It is an iterator that may live from one step to the next.
@@ -31,6 +32,7 @@ DRIVER = "R"  # The same for a name such as `step`, and no file of the user's co
 
 # These facts hold from the beginning, as far as evidence.py trusts them.
 GRADIENT, FIT, UPDATE = CALL + "gradient", CALL + "fit", CALL + "update"
+LOOKUP = CALL + "lookup"  # A loop picks a function by a text. That says nothing about the loop's callers.
 NEW, UNKNOWN = "new", "unknown"  # the keys of a new iterator, and of one that may come from anywhere
 
 _GRADIENTS = frozenset("backward run_backward manual_backward grad grad_and_value vjp jvp jacrev jacfwd "
@@ -42,6 +44,11 @@ _STORES = frozenset("append appendleft add extend insert setdefault update put".
 _FETCHES = frozenset("get pop popleft setdefault items values copy".split())
 _OF_INSTANCE = {"__call__": CALL, "forward": CALL, "__iter__": PULL, "__next__": PULL}
 _BUILT_IN = frozenset(dir(builtins))
+# A method with such a name mostly is Python's own. It would join the values of all files.
+_COMMON = frozenset(name for kind in (str, list, dict, set, io.StringIO) for name in dir(kind))
+_UPDATE = "a class's update"  # That method of an agent is too usual to leave out.
+_CONTAINERS = frozenset(name + "()" for name in ("dict", "set", *collections.__all__))
+_MODEL = re.compile(r"model|net|module|self|super")  # Its train() only sets a mode.
 
 Position = Tuple[int, int]
 
@@ -125,10 +132,17 @@ class _Reader:
         self._counts_steps = False  # A loop around this node seems to count steps, epochs or the like.
         self._loops: List[Any] = []  # around this node
         self._broken: List[Position] = []  # the `for` loops that may leave items behind
+        self._modules: Set[str] = set()  # the names that `import` has bound
+        self._looked_up: Set[str] = set()  # the keys of what the file has picked by a text
+        self._containers: Set[str] = set()  # the keys that have got a dictionary or a set
+        self._stored: Set[str] = set()  # the attributes that the file assigns
+        self._methods: Set[str] = set()  # the other attributes that it uses as values
         self._scope = self._module = _Scope(tree, None, f"{self._path}:0:")
         self._read_body(self._scope)
         for name in self._scope.bound:
-            self._flow([self._scope.prefix + name], ["." + name])
+            self._flow([] if name in self.file.defined else [self._scope.prefix + name], ["." + name])
+        for name in self._methods - self._stored:
+            self._rule([f"{DEFINITION}.{name}"], [f"{each}method {name}" for each in (CALL, DEFINITION)])
 
     def _flow(self, sources: List[str], targets: List[str]) -> None:
         for source in sources if targets else ():
@@ -143,7 +157,7 @@ class _Reader:
         while scope and (name not in scope.bound or scope.is_class and scope is not self._scope):
             scope = scope.outer
         if not scope:  # `from module import *` may have brought the name.
-            return ("built-in " if name in _BUILT_IN else ".") + name
+            return "." + name
         if scope is self._module or scope is not self._scope:
             self.file.homes[scope.prefix + name] = ITERATOR + NEW
         return scope.prefix + name
@@ -169,23 +183,48 @@ class _Reader:
     # ---- values
 
     def Name(self, node: ast.Name) -> List[str]:
-        return [self._key(node.id)]
+        key = self._key(node.id)
+        return [] if key[0] == "." and node.id in _BUILT_IN else [key]
 
     def Attribute(self, node: ast.Attribute) -> List[str]:
         self._read(node.value)
-        return ["." + node.attr]
+        if type(node.ctx) is ast.Store:
+            self._stored.add(node.attr)
+        if node.attr in self._stored:
+            return ["." + node.attr]
+        self._methods.add(node.attr)
+        return ["." + node.attr, "method " + node.attr]
 
     def Subscript(self, node: ast.Subscript) -> List[str]:
         self._read(node.slice)
         return self._read(node.value)
 
-    def Compare(self, node: ast.Compare) -> List[str]:
-        self._read([node.left, *node.comparators])
+    def Compare(self, node: Any) -> List[str]:
+        self._read(list(ast.iter_child_nodes(node)))
         return []
+
+    JoinedStr = UnaryOp = Compare
+
+    def BinOp(self, node: ast.BinOp) -> List[str]:
+        keys = self._read([node.left, node.right])
+        return keys if ast.List in (type(node.left), type(node.right)) else []
+
+    def IfExp(self, node: ast.IfExp) -> List[str]:
+        self._read(node.test)
+        return self._read([node.body, node.orelse])
+
+    def Starred(self, node: ast.Starred) -> List[str]:
+        return [key for key in self._read(node.value) if key != NEW]
 
     def Assign(self, node: Any) -> List[str]:
         sources, targets = self._read(node.value), self._read(getattr(node, "targets", None) or node.target)
+        if type(getattr(node, "targets", [None])[0]) is ast.Tuple and type(node.value) is not ast.Tuple:
+            sources = [key for key in sources if key != NEW]  # Unpacking uses an iterator up.
         self._flow(sources, targets)
+        if type(node.value) in (ast.Dict, ast.Set, ast.DictComp, ast.SetComp) \
+                or _name(node.value) in _CONTAINERS:
+            self._containers.update(targets)
+        self._looked_up.update(() if self._looked_up.isdisjoint(sources) else targets)
         self._scope.kept += _facts(LASTING, targets)
         if type(node.value) not in (ast.Call, ast.GeneratorExp) or _name(node.value) == "getattr()":
             self._scope.borrowed.update(targets)
@@ -217,6 +256,7 @@ class _Reader:
 
     def Import(self, node: ast.Import) -> List[str]:
         self.file.imports.extend((0, each.name) for each in node.names)
+        self._modules.update(name for each in node.names for name in (each.asname or each.name).split("."))
         return []
 
     def ImportFrom(self, node: ast.ImportFrom) -> List[str]:
@@ -225,9 +265,8 @@ class _Reader:
             self.file.imports.append((node.level, f"{node.module or ''}.{each.name}".lstrip(".")))
             self._flow(["." + each.name], [self._key(name)])
             self._flow([each.name + "()"] if each.asname else [], [name + "()"])
-            self._rule([DEFINITION + "." + each.name], [DEFINITION + self._key(name)])
-            if each.name in _GRADIENTS:
-                self._rule([GRADIENT], [DEFINITION + self._key(name), CALL + self._key(name)])
+            self._rule([GRADIENT if each.name in _GRADIENTS else f"{DEFINITION}.{each.name}"],
+                       [DEFINITION + self._key(name), CALL + self._key(name)])
         return []
 
     # ---- calls
@@ -239,7 +278,7 @@ class _Reader:
             return [GRADIENT]
         if name in _FITS and (owner or name not in self.file.defined):
             return [FIT]
-        if TRAINS.fullmatch(name):
+        if TRAINS.fullmatch(name) and not (name == "train" and _MODEL.search(_name(owner).lower())):
             return [UPDATE if owner else NAME + name]
         if name == "step" and "opt" in _name(getattr(owner, "value", None)).lower() + _name(owner).lower() \
                 or name == "replay":
@@ -259,19 +298,27 @@ class _Reader:
     def Call(self, node: ast.Call) -> List[str]:
         name, owner, scope = _name(node.func), getattr(node.func, "value", None), self._scope
         owner = owner if type(node.func) is ast.Attribute else None
-        holders, callees = (self._read(owner), ["." + name]) if owner else ([], self._read(node.func))
-        is_of_base = name == "__init__" and scope.outer and scope.outer.is_class
-        names = list(map(_name, scope.outer.node.bases)) if is_of_base and scope.outer else [name]
+        holders, callees = self._read(owner), [] if owner else self._read(node.func)
+        is_common = owner and name in _COMMON and _name(owner) not in ("self", *self._modules)
+        names = [] if is_common else [name]
+        if name == "__init__" and scope.outer and scope.outer.is_class:
+            names = list(map(_name, scope.outer.node.bases))
+        callees += ["." + each for each in names] if owner else []
+        if is_common and name == "update" and self._containers.isdisjoint(holders):
+            callees.append(_UPDATE)
         given, result = self._pass(node, names), self._own_key(node)
-        scope.effects += [*_facts(CALL, callees), *_facts(DEFINITION, given), *self._judge_name(name, owner),
-                          *_facts(PULL, given + holders), *(f"{CALL}.{each}" for each in names if is_of_base)]
-        # A wrapper of a function trains as that function does.
-        self._rule(_facts(CALL, given), [CALL + result])
-        self._rule(_facts(PULL, given) if name not in _BUILT_IN else (), [PULL + result])
+        scope.effects += [*_facts(CALL, callees), *_facts(DEFINITION, callees),
+                          *(DEFINITION + key for key in given if key[0] != "."),
+                          *_facts(PULL, given + holders), *self._judge_name(name, owner)]
+        if _name(owner) in self._modules if owner else name not in _BUILT_IN:
+            for letter in (CALL, PULL):  # A wrapper trains as the wrapped function does.
+                self._rule(_facts(letter, given), [letter + result])
         if name in _GRADIENTS and _name(owner) != "autograd":
             self._rule([GRADIENT], [CALL + result])
         if name in ("globals", "locals") or name == "getattr" and node.args and _name(node.args[0]) == "self":
-            self._rule([UPDATE], [CALL + result])
+            self._looked_up.add(result)
+        if not self._looked_up.isdisjoint(callees):
+            scope.effects.append(LOOKUP)
         if name in ("import_module", "__import__") and node.args and type(node.args[0]) is ast.Constant:
             self.file.imports.append((0, str(node.args[0].value)))
         if name == "next" and not owner and node.args:
@@ -281,7 +328,7 @@ class _Reader:
         if name in _LAZY and (not owner or _name(owner) in ("itertools", "it")):
             return [NEW, result, *given]
         self._flow(given, holders if name in _STORES else [])
-        return [result, name + "()", *(holders if name in _FETCHES else ())]
+        return [result, *(each + "()" for each in names), *(holders if name in _FETCHES else ())]
 
     def _take(self, node: ast.Call, keys: List[str]) -> List[str]:
         """A call of next() shows that its argument is an iterator."""
@@ -383,10 +430,12 @@ class _Reader:
                 [outer.name]
         self._read_parameters(scope, names, DEFINITION + own)
         self._read_body(scope)
-        results = [f"{PULL}{scope.name}()"] if scope.yields else _facts(CALL, keys) + _facts(DEFINITION, keys)
+        results = [f"{PULL}{scope.name}()"] if scope.yields else [
+            *_facts(DEFINITION, keys), *(CALL + key for key in keys if key[0] != ".")]
         if outer.is_class and scope.name in _OF_INSTANCE:
             results = [_OF_INSTANCE[scope.name] + outer.name + "()"]
-        self._rule(scope.effects, [DEFINITION + own, *results])
+        results += [DEFINITION + _UPDATE] if outer.is_class and scope.name == "update" else []
+        self._rule(set(scope.effects) - {LOOKUP}, [DEFINITION + own, *results])
         if scope.yields:
             self._flow([NEW], [scope.name + "()"])
             self.file.makers[position(node)] = [DEFINITION + own]
@@ -396,7 +445,7 @@ class _Reader:
 
     def ClassDef(self, node: ast.ClassDef) -> List[str]:
         keys = self._define(node)
-        self._flow(self._read(node.bases), keys)
+        self._rule([f"{DEFINITION}.{_name(each)}" for each in node.bases], _facts(DEFINITION, keys))
         self._flow([_name(each) + "()" for each in node.bases], [node.name + "()"])
         scope = _Scope(node, self._scope, ".")
         for index, each in enumerate(field for field in node.body if type(field) is ast.AnnAssign):
