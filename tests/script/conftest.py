@@ -140,7 +140,8 @@ class Task:
         os.killpg(child, signal.SIGKILL)  # A keeper ends the loading processes of a killed rank, too.
         outcome.status, outcome.result = os.waitpid(child, 0)[1], self._result(self.work)
         os.close(memory)
-        outcome.doubts = [each.read_text() for each in [*self.run.glob("doubt.txt"), *self.run.glob("doubts/*")]]
+        outcome.doubts = [each.read_text() for each in (*self.run.glob("doubt.txt"),
+                                                        *self.run.glob("doubts/*"))]
         outcome.errors = [each.read_text() for each in self.run.glob("logs/onward-error.*")]
         assert self.expects_errors or not outcome.errors, outcome.errors[0]
         return outcome

@@ -320,7 +320,7 @@ def slow_writer():
         has_ended.set()
 
     train, numbers = steps()
-    begun, may_end, has_ended, fate = threading.Event(), threading.Event(), threading.Event(), os.environ["FATE"]
+    begun, may_end, has_ended, fate = *(threading.Event() for _ in range(3)), os.environ["FATE"]
     for event in (begun, may_end, has_ended):
         onward.ignore(event)
     for step in numbers:

@@ -146,7 +146,7 @@ def test_restored_unfinished_file_is_a_doubt_while_it_lasts(task, step, fate, is
     assert made.start(KILL="10", facts={"is_unchecked": True}, FATE=fate).doubts == []
     again = made.start(step, facts={"is_unchecked": True}, FATE=fate)
     assert again.status == 0 and again.steps[-1] == 12
-    assert ["saved: is being written by another thread" in each for each in again.doubts] == [True] * is_doubted
+    assert ["saved: is being written" in each for each in again.doubts] == [True] * is_doubted
 
 
 @pytest.fixture
@@ -165,7 +165,8 @@ def test_static_program_is_named(task, static_program):
     assert "static: is a static program" in warnings[0]
 
 
-@pytest.mark.parametrize("when, doubt", [("2", None), ("7", "is a static program"), ("11", None), ("setup", None),
+@pytest.mark.parametrize("when, doubt", [("2", None), ("7", "is a static program"), ("11", None),
+                                         ("setup", None),
                                          ("clears", "log: has lost bytes in the repeated setup")])
 def test_static_program_is_a_doubt_if_it_may_have_done_harm(task, static_program, when, doubt):
     made = task("shapes_files.static_command")

@@ -50,7 +50,7 @@ class Doubts:
         self._start.warn(text)
 
     def record_unless_timed(self, text: str) -> None:
-        """As record(), for repeated steps that differ. Steps that read the clock differ without onward, too."""
+        """As record(), for repeated steps that differ. With the clock, they differ without onward too."""
         (self._start.warn if clocks.was_read else self.record)(text)
 
     def refuse(self, text: str) -> None:

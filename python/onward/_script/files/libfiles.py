@@ -57,7 +57,7 @@ def warn(path: str, text: str) -> None:
 
 
 def doubt(path: str, text: str, is_risk: bool = False) -> None:
-    """The file is not as it should be. With `is_risk`, that holds only if the present step is a repeated one."""
+    """The file is not as it should be. With `is_risk`, that holds only in a repeated step."""
     library.onward_files_doubt(os.fsencode(path), text.encode(errors="replace"), int(is_risk))
 
 
