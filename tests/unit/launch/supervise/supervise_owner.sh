@@ -100,7 +100,7 @@ rm "$work/complete/complete.json"
 tests=$((tests + 1))
 STORY=complete "$onward" run --elastic --task complete -- false >"$work/out" 2>"$work/err"
 [ $? = 2 ] || fail "another program under the same task ID was not refused"
-says 'with other inputs: program was'
+says 'with other inputs: the command has .false. in place of .true.'
 for verb in 'scale 3' 'drain n1' 'undrain n1'; do
     # shellcheck disable=SC2086
     set -- $verb
