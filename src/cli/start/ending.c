@@ -159,7 +159,10 @@ static bool has_more_to_do(const struct supervise_result *result, int exit_code)
         return exit_code != 0;
     if (result->program_status == exit_code)
         return false;
-    return exit_code == EXIT_TOO_FEW || (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
+    bool lacks_memory =
+        *result->memory_kill && result->hosts_lost == 0; /* So would the next job. */
+    return (exit_code == EXIT_TOO_FEW && !lacks_memory) ||
+           (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
 }
 
 static bool needs_fix(const struct supervise_result *result)
