@@ -67,7 +67,7 @@ class Alone(library.Calls):
     def _is_well(self, _handle: Any) -> bool:
         return True
 
-    protect = verify_states_only = busy = metric = share_saving = finish = _succeed
+    protect = busy = metric = share_saving = finish = _succeed
     ok = poll = waiting = _is_well
 
     def discard(self, _handle: Any) -> int:

@@ -179,7 +179,6 @@ _SIGNATURES = {
     "sum_end": (C.c_int, Handle, C.c_void_p),
     "poll": (C.c_bool, Handle),
     "waiting": (C.c_bool, Handle),
-    "verify_states_only": (None, Handle),
     "busy": (C.c_int, Handle, C.c_double),
     "discard": (C.c_int, Handle),
     "metric": (C.c_int, Handle, C.c_char_p, C.c_double),

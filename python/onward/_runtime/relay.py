@@ -105,9 +105,6 @@ class Relay(library.Calls):
     def run_directory(self, _handle: Any) -> bytes:
         return os.fsencode(self._directory)
 
-    def verify_states_only(self, _handle: Any) -> None:
-        self._declare(b"states_only", b"", b"")
-
     def protect(self, _handle: Any, name: bytes, own: int, kind: int, _count: int, extents: Any,
                 _flags: int) -> int:
         if self._keeper:

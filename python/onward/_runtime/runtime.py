@@ -181,10 +181,6 @@ class Runtime:
         """Gives a number to the lines of progress."""
         self._check(self._calls.metric(self._handle, name.encode(), value))
 
-    def verify_states_only(self) -> None:
-        """Tells --verify that a repeated step may give other bits."""
-        self._calls.verify_states_only(self._handle)
-
     def need_workers(self, count: int) -> None:
         """No smaller lineup will be formed."""
         self._calls.need_workers(self._handle, count)

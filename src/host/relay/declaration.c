@@ -79,8 +79,6 @@ int declaration_allocate(const struct declaration *declaration, struct onward *o
 {
     int count = 0, number;
     for (struct entry entry = {0}; next_entry(declaration, &entry);) {
-        if (strcmp(entry.kind, "states_only") == 0)
-            onward_verify_states_only(ow);
         if (strcmp(entry.kind, "gave_up") == 0)
             refusals_note_end(ow, entry.value);
         if (!is_array(&entry))

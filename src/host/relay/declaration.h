@@ -5,7 +5,6 @@
  *
  *     set          NAME   VALUE                          as for onward_set
  *     array        NAME   PLACE BYTES TYPE EXTENT...     PLACE is in the file of initial values
- *     states_only  (two empty words)                     onward_verify_states_only
  *     keeps        (two empty words)                     onward_keep
  *     gave_up      (empty)  TEXT                         the program failed before its loop */
 #ifndef HOST_DECLARATION_H
