@@ -27,6 +27,7 @@ libbase_la_SOURCES = \
 	src/base/idle.c \
 	src/base/idle.h \
 	src/base/file_facts.h \
+	src/base/file_head.h \
 	src/base/job_files.c \
 	src/base/job_files.h \
 	src/base/nan.c \

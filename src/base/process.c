@@ -10,22 +10,16 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/file_head.h"
+
 enum { EXITING = 0x4 }; /* the kernel's PF_EXITING */
 enum { STAT_BYTES = 512, STATUS_BYTES = 16384, START_FIELD = 22 };
 
 size_t process_read_file(pid_t pid, const char *name, char *bytes, size_t room)
 {
     char path[64];
-    size_t size = 0;
-    ssize_t got;
     snprintf(path, sizeof path, "/proc/%ld/%.32s", (long)pid, name);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    while (fd >= 0 && size < room - 1 && (got = read(fd, bytes + size, room - 1 - size)) > 0)
-        size += (size_t)got;
-    if (fd >= 0)
-        close(fd);
-    bytes[size] = '\0';
-    return size;
+    return file_head(path, bytes, room);
 }
 
 /* In /proc/PID/stat, state and parent follow the command name in parentheses. The name may itself

@@ -10,6 +10,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/file_head.h"
+
 enum { NAME_BYTES = 64, TEXT_BYTES = 128, MOST_TEES = 4, MOST_ARGUMENT_BYTES = 16384 };
 enum { PSEUDOTERMINAL_MAJOR = 136 };
 
@@ -17,12 +19,7 @@ static size_t read_fact(pid_t pid, const char *fact, char *text, size_t text_byt
 {
     char name[2 * NAME_BYTES];
     snprintf(name, sizeof name, "/proc/%d/%s", (int)pid, fact);
-    int fd = open(name, O_RDONLY | O_CLOEXEC);
-    ssize_t size = fd >= 0 ? read(fd, text, text_bytes - 1) : 0;
-    if (fd >= 0)
-        close(fd);
-    text[size > 0 ? size : 0] = '\0';
-    return size > 0 ? (size_t)size : 0;
+    return file_head(name, text, text_bytes);
 }
 
 static const char *name_descriptor(char name[NAME_BYTES], pid_t pid, int fd)

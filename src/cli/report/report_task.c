@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/file_head.h"
 #include "cli/report/report.h"
 #include "cli/report/report_curve.h"
 #include "cli/report/report_events.h"
@@ -28,11 +29,8 @@ static json_t *arguments_json(const struct task_record *record)
 static json_t *config_json(const char *path)
 {
     char *text = *path ? calloc(1, CONFIG_BYTES + 1) : NULL;
-    FILE *file = text ? fopen(path, "re") : NULL;
-    size_t size = file ? fread(text, 1, CONFIG_BYTES, file) : 0;
+    size_t size = text ? file_head(path, text, CONFIG_BYTES + 1) : 0;
     json_t *config = size > 0 ? report_text(text, CONFIG_BYTES) : json_null();
-    if (file)
-        fclose(file);
     free(text);
     return config;
 }

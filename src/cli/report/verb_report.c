@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file_head.h"
 #include "base/say.h"
 #include "cli/base/options.h"
 #include "cli/report/report.h"
@@ -63,12 +64,10 @@ static bool may_replace(const char *path)
     struct stat status;
     if (stat(path, &status) != 0)
         return true;
-    FILE *file = S_ISREG(status.st_mode) ? fopen(path, "re") : NULL;
-    if (!file)
+    if (!S_ISREG(status.st_mode))
         return false;
     char head[512];
-    head[fread(head, 1, sizeof head - 1, file)] = '\0';
-    fclose(file);
+    file_head(path, head, sizeof head);
     return strstr(head, "script-src 'unsafe-inline'\">\n<title>Report</title>\n<style>") ||
            status.st_size == 0;
 }

@@ -10,6 +10,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/file_head.h"
 #include "base/process/descendants.h"
 
 /* Reads the list of CPUs behind the next semicolon. Returns its end, or NULL if there is none. */
@@ -90,7 +91,7 @@ void core_sets_bind_descendants(const cpu_set_t *cpus)
 uint32_t core_sets_count_cores(void)
 {
     cpu_set_t usable, cores;
-    char path[96];
+    char path[96], siblings[32];
     CPU_ZERO(&cores);
     if (sched_getaffinity(0, sizeof usable, &usable) != 0)
         return (uint32_t)sysconf(_SC_NPROCESSORS_ONLN);
@@ -100,11 +101,9 @@ uint32_t core_sets_count_cores(void)
             continue;
         snprintf(path, sizeof path, "/sys/devices/system/cpu/cpu%zu/topology/thread_siblings_list",
                  i);
-        FILE *file = fopen(path, "re");
-        if (file && (fscanf(file, "%zu", &first) != 1 || first >= CPU_SETSIZE))
+        file_head(path, siblings, sizeof siblings);
+        if (sscanf(siblings, "%zu", &first) != 1 || first >= CPU_SETSIZE)
             first = i;
-        if (file)
-            fclose(file);
         CPU_SET(first, &cores);
     }
     return (uint32_t)CPU_COUNT(&cores);

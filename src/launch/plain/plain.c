@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/file_head.h"
 #include "base/say.h"
 #include "launch/mpirun/exit_status.h"
 #include "launch/plain/restart_file.h"
@@ -47,11 +48,8 @@ static int exclude_older_files(struct plain *plain, struct error *error)
     char path[PATH_MAX], newest[PATH_MAX], text[32];
     int code = file_join(path, sizeof path, rundir_path(plain->task->settings->rundir),
                          "restart-after", error);
-    FILE *stored = code == ONWARD_OK ? fopen(path, "re") : NULL;
-    if (stored) {
-        files->after_ns = fgets(text, sizeof text, stored) ? strtoll(text, NULL, 10) : 0;
-        fclose(stored);
-    }
+    if (code == ONWARD_OK && file_head(path, text, sizeof text) > 0)
+        files->after_ns = strtoll(text, NULL, 10);
     if (code != ONWARD_OK || plain->task->incarnation > 1 ||
         restart_file_pick(files, 0, newest, sizeof newest) == 0)
         return code;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file_head.h"
 #include "base/match.h"
 #include "base/path_traits.h"
 #include "base/say.h"
@@ -70,13 +71,7 @@ static void keep_library(void *context, const char *name, const char *path)
 
 static bool is_shell_script(const char *path)
 {
-    char line[64] = "";
-    FILE *file = fopen(path, "re");
-    bool is_read = file && fgets(line, sizeof line, file);
-    if (file)
-        fclose(file);
-    return path_is(path, PATH_SHELL_SCRIPT) ||
-           (is_read && begins_with(line, "#!") && strstr(line, "sh"));
+    return path_is(path, PATH_SHELL_SCRIPT) || file_names_interpreter(path, "sh");
 }
 
 /* An interpreter finds its own files by its path, so only a program with MPI may move. A shell

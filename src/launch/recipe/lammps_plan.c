@@ -5,6 +5,7 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 
+#include "base/file_head.h"
 #include "base/match.h"
 #include "launch/recipe/lammps_variables.h"
 
@@ -196,10 +197,7 @@ static bool has_pair_style(const struct recipe_use *use, const struct lammps_com
 {
     static char head[1 << 16];
     char path[PATH_MAX];
-    FILE *file = lammps_find_file(use, box, path) ? fopen(path, "re") : NULL;
-    size_t size = file ? fread(head, 1, sizeof head, file) : 0;
-    if (file)
-        fclose(file);
+    size_t size = lammps_find_file(use, box, path) ? file_head(path, head, sizeof head) : 0;
     return memmem(head, size, style, strlen(style)) != NULL;
 }
 

@@ -17,6 +17,7 @@
 
 #include "base/background.h"
 #include "base/clock.h"
+#include "base/file_head.h"
 #include "base/process/activity.h"
 
 enum { LOOKS_PER_LIMIT = 8 };
@@ -65,12 +66,8 @@ static bool sees_busy(struct watchdog *watchdog)
 {
     char text[32] = "";
     int64_t before = watchdog->seen;
-    int fd = open(watchdog->path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    if (read(fd, text, sizeof text - 1) > 0)
+    if (file_head(watchdog->path, text, sizeof text) > 0)
         watchdog->seen = strtoll(text, NULL, 10);
-    close(fd);
     return watchdog->seen != before;
 }
 

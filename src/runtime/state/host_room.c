@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file_head.h"
 #include "store/copies/local_disk.h"
 #include "store/copies/local_strays.h"
 #include "store/io/file.h"
@@ -32,17 +33,10 @@ static int64_t bounded(uint64_t bytes)
 
 int64_t host_room_read_peak(const struct onward *ow)
 {
-    char path[PATH_MAX];
-    uint64_t bytes = 0;
-    FILE *file = file_join(path, sizeof path, ow->run.path, "script/memory", NULL) == ONWARD_OK
-                     ? fopen(path, "re")
-                     : NULL;
-    if (!file)
-        return 0;
-    if (fscanf(file, "%" SCNu64, &bytes) != 1)
-        bytes = 0;
-    fclose(file);
-    return bounded(bytes);
+    char path[PATH_MAX], text[32] = "";
+    if (file_join(path, sizeof path, ow->run.path, "script/memory", NULL) == ONWARD_OK)
+        file_head(path, text, sizeof text);
+    return bounded(strtoull(text, NULL, 10));
 }
 
 void host_room_note_peak(const struct onward *ow, int64_t peak_bytes)

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file_head.h"
 #include "base/match.h"
 #include "store/inputs/content.h"
 #include "store/inputs/inputs_internal.h"
@@ -155,15 +156,7 @@ void inputs_visit_files(const struct inputs *inputs, inputs_visitor *visit, void
 
 static bool is_python_file(const char *path)
 {
-    char line[256] = "";
-    if (ends_with(path, ".py"))
-        return true;
-    FILE *file = fopen(path, "re");
-    if (!file)
-        return false;
-    bool is_read = fgets(line, sizeof line, file) != NULL;
-    fclose(file);
-    return is_read && begins_with(line, "#!") && strstr(line, "python");
+    return ends_with(path, ".py") || file_names_interpreter(path, "python");
 }
 
 /* Returns the name of an interpreter, or NULL. An update of the system must not stop a task, so the

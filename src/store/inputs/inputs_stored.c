@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/file_head.h"
 #include "base/guess.h"
 #include "base/say.h"
 #include "store/inputs/content.h"
@@ -17,15 +18,12 @@ static const char file_name[] = "inputs.json";
 static void add_old_sums(struct inputs *old, const struct rundir *rundir)
 {
     char path[PATH_MAX], train[33], test[33], lines[128];
-    bool has_path = file_join(path, sizeof path, rundir_path(rundir), "data.sum", NULL) == 0;
-    FILE *file = has_path ? fopen(path, "re") : NULL;
-    if (!file)
-        return;
-    if (fscanf(file, "%32s train %32s test", train, test) == 2) {
+    if (file_join(path, sizeof path, rundir_path(rundir), "data.sum", NULL) == ONWARD_OK &&
+        file_head(path, lines, sizeof lines) > 0 &&
+        sscanf(lines, "%32s train %32s test", train, test) == 2) {
         snprintf(lines, sizeof lines, "the training data=%s\nthe test data=%s\n", train, test);
         inputs_add_lines(old, lines);
     }
-    fclose(file);
 }
 
 /* Takes the inputs of a task without inputs.json from task.yaml. An earlier release stored that

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file_head.h"
 #include "base/pages.h"
 
 enum { READER_MAX_FEATURES = 1 << 28, LIST_BYTES = 200 };
@@ -80,12 +81,9 @@ static void list_group(hid_t file, const char *group, char *list, size_t list_by
 static int refuse_file(const char *path, struct error *error)
 {
     static const char signature[] = "\x89HDF";
-    char start[sizeof signature - 1] = "";
-    FILE *file = fopen(path, "re");
-    size_t read = file ? fread(start, 1, sizeof start, file) : 0;
-    if (file)
-        fclose(file);
-    if (read < sizeof start || memcmp(start, signature, sizeof start) != 0)
+    char start[sizeof signature];
+    file_head(path, start, sizeof start);
+    if (strcmp(start, signature) != 0)
         return error_set(error, ONWARD_ERR_INPUT,
                          "%s: is no HDF5 file, expected an HDF5 data file, which `onward import' "
                          "makes from tables and IDX files",
