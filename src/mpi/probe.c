@@ -14,25 +14,18 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/heart.h"
 #include "mpi/ulfm.h"
-
-static double now_s(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec * 1e-9;
-}
 
 /* Repeats a barrier until it fails or the time is up. Returns whether the failure was a loss. */
 static int wait_for_loss(void)
 {
-    double limit_s = now_s() + 10;
+    double limit_s = clock_now_s() + 10;
     int code = MPI_SUCCESS;
-    while (code == MPI_SUCCESS && now_s() < limit_s)
+    while (code == MPI_SUCCESS && clock_now_s() < limit_s)
         code = MPI_Barrier(MPI_COMM_WORLD);
     return ulfm_is_loss(code);
 }
@@ -61,14 +54,14 @@ static int lose_one(void)
         return 0;
     }
     MPI_Barrier(MPI_COMM_WORLD);
-    double begin_s = now_s();
+    double begin_s = clock_now_s();
     if (rank == size - 1)
         kill(getpid(), SIGKILL);
     int works = wait_for_loss() && recover(size - 1);
     if (rank == 0) {
         printf("ulfm yes revoke, shrink and agree are there\n");
         if (works)
-            printf("recovery yes %.0f\n", (now_s() - begin_s) * 1e3);
+            printf("recovery yes %.0f\n", (clock_now_s() - begin_s) * 1e3);
         else
             printf("recovery no a killed process was not survived\n");
         fflush(stdout);
@@ -120,13 +113,13 @@ static int spawn(const char *program)
     MPI_Comm inter = MPI_COMM_NULL;
     int launched = 0, length = 0;
     MPI_Comm_set_errhandler(MPI_COMM_SELF, MPI_ERRORS_RETURN);
-    double begin_s = now_s();
+    double begin_s = clock_now_s();
     int code =
         MPI_Comm_spawn(program, arguments, 1, MPI_INFO_NULL, 0, MPI_COMM_SELF, &inter, &launched);
     if (code == MPI_SUCCESS)
         code = join(inter, 0);
     if (code == MPI_SUCCESS) {
-        printf("spawn yes %.0f\n", (now_s() - begin_s) * 1e3);
+        printf("spawn yes %.0f\n", (clock_now_s() - begin_s) * 1e3);
     } else {
         MPI_Error_string(code, reason, &length);
         printf("spawn no %s\n", reason);

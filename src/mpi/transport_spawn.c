@@ -14,18 +14,12 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/clock.h"
 #include "mpi/pmix_calls.h"
 #include "mpi/transport_internal.h"
 #include "mpi/ulfm.h"
 
 enum { PAUSE_NS = 1000000 };
-
-static double now_s(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec * 1e-9;
-}
 
 bool transport_bridge_is_broken(const struct transport *transport)
 {
@@ -35,7 +29,7 @@ bool transport_bridge_is_broken(const struct transport *transport)
 /* Sleeps between probes, because a blocking receive would spin and has no time limit. */
 static int await_message(struct transport *transport, int from, int tag, double limit_s)
 {
-    double deadline_s = now_s() + limit_s;
+    double deadline_s = clock_now_s() + limit_s;
     for (;;) {
         int arrived = 0;
         if (MPI_Iprobe(from, tag, transport->bridge, &arrived, MPI_STATUS_IGNORE) != MPI_SUCCESS)
@@ -44,7 +38,7 @@ static int await_message(struct transport *transport, int from, int tag, double 
             return ONWARD_OK;
         if (transport_bridge_is_broken(transport))
             return ONWARD_ERR_LOST;
-        if (now_s() > deadline_s)
+        if (clock_now_s() > deadline_s)
             return ONWARD_ERR_TIMEOUT;
         nanosleep(&(struct timespec){0, PAUSE_NS}, NULL);
     }

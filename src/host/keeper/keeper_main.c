@@ -90,7 +90,6 @@ static bool take_orders(struct keeper *keeper)
 
 static void wait_for_work(struct keeper *keeper, int signals, bool is_full)
 {
-    struct signalfd_siginfo info;
     double wait_s = fmax(0, keeper->beat_s - clock_now_s());
     struct pollfd fds[] = {
         {keeper->channel.is_closed ? -1 : STDIN_FILENO, POLLIN, 0},
@@ -103,8 +102,7 @@ static void wait_for_work(struct keeper *keeper, int signals, bool is_full)
     bool is_busy = keeper->programs || keeper->orphan.misses_launcher || keeper->flushing.order;
     int wait_ms = (int)fmin(wait_s * 1e3 + 1, is_busy ? PROGRAMS_TURN_MS : 1000);
     poll(fds, sizeof fds / sizeof *fds, wait_ms);
-    while (read(signals, &info, sizeof info) > 0)
-        ;
+    child_signals_drop(signals);
 }
 
 /* While no launcher is connected, the output waits in its pipes. */

@@ -1,12 +1,11 @@
 /* declaration.c - see declaration.h. */
 #include "host/relay/declaration.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "runtime/state/refusals.h"
+#include "store/io/file.h"
 
 struct entry {
     const char *kind, *name, *value;
@@ -92,23 +91,15 @@ int declaration_allocate(const struct declaration *declaration, struct onward *o
     return count;
 }
 
-static bool read_array(int fd, struct array array, char *values)
-{
-    for (uint64_t done = 0; done < array.bytes;) {
-        ssize_t got = pread(fd, values + done, array.bytes - done, (off_t)(array.place + done));
-        if (got == 0 || (got < 0 && errno != EINTR))
-            return false;
-        done += got > 0 ? (uint64_t)got : 0;
-    }
-    return true;
-}
-
 bool declaration_read_initial(const struct declaration *declaration, int fd, struct onward *ow)
 {
     int number = 0;
     for (struct entry entry = {0}; next_entry(declaration, &entry);) {
         char *values = is_array(&entry) ? onward_write(ow, number++) : NULL;
-        if (values && !read_array(fd, parse_array(&entry), values))
+        if (!values)
+            continue;
+        struct array array = parse_array(&entry);
+        if (file_read_at(fd, values, array.bytes, array.place, entry.name, NULL) != ONWARD_OK)
             return false;
     }
     return true;

@@ -6,10 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/grow.h"
 #include "base/message.h"
 #include "core/place.h"
-
-enum { FIRST_ROOM = 64 };
 
 /* Before the task is open, the survivors wait in MPI's initialization, which reports no loss. This
  * delay lets other processes fail for the same reason, and lets mpirun exit by itself. */
@@ -56,14 +55,10 @@ static struct process_exit *add(struct exits *exits, const char *host)
 {
     if (exits->count == BEATS_MAX_MEMBERS)
         return NULL;
-    if (exits->count == exits->room) {
-        uint32_t room = exits->room ? 2 * exits->room : FIRST_ROOM;
-        struct process_exit *grown = realloc(exits->list, room * sizeof *grown);
-        if (!grown)
-            return NULL; /* the end of this process is found by its silence */
-        exits->list = grown;
-        exits->room = room;
-    }
+    struct process_exit *grown = grow_by_one(exits->list, exits->count, sizeof *grown);
+    if (!grown)
+        return NULL; /* the end of this process is found by its silence */
+    exits->list = grown;
     uint32_t *chain = &exits->chains[chain_of(host)];
     exits->list[exits->count] = (struct process_exit){.notice = {.rank = -1}, .next = *chain};
     *chain = exits->count + 1;

@@ -24,7 +24,7 @@ struct process_exit {
 
 struct exits {
     int64_t incarnation;
-    uint32_t count, room;
+    uint32_t count;
     struct process_exit *list;
     /* Each hash of a host maps to the index + 1 of its newest process, or to 0. */
     uint32_t chains[EXITS_CHAINS];

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/write_all.h"
 #include "host/keeper/channel.h"
 #include "store/inputs/content.h"
 #include "store/io/file.h"
@@ -64,9 +65,8 @@ bool kept_files_pour(int from, int to, struct pulse pulse)
     static char piece[1 << 20];
     ssize_t count;
     for (int number = 0; (count = read(from, piece, sizeof piece)) > 0; number++) {
-        for (ssize_t done = 0, written; done < count; done += written)
-            if ((written = write(to, piece + done, (size_t)(count - done))) < 0)
-                return false;
+        if (!write_all(to, piece, (size_t)count))
+            return false;
         if (!pulse.beat || number % PIECES_FOR_PULSE != 0)
             continue;
         if (number > 0 && fdatasync(to) != 0) /* One sync at the end could take minutes. */

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/grow.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_part.h"
 #include "store/checkpoint/checkpoint_ragged.h"
@@ -276,12 +277,10 @@ static int add_slab(struct slab_list *list, struct checkpoint_slab slab, struct 
     if (list->count == CHECKPOINT_MAX_SLABS)
         return error_set(error, ONWARD_ERR_LIMIT, "the copies have more than %d hyperslabs",
                          CHECKPOINT_MAX_SLABS);
-    if ((list->count & (list->count - 1)) == 0) {
-        void *grown = realloc(list->slabs, (2 * (size_t)list->count + 1) * sizeof slab);
-        if (!grown)
-            return error_set(error, ONWARD_ERR_MEMORY, "no memory for the copies' hyperslabs");
-        list->slabs = grown;
-    }
+    void *grown = grow_by_one(list->slabs, list->count, sizeof slab);
+    if (!grown)
+        return error_set(error, ONWARD_ERR_MEMORY, "no memory for the copies' hyperslabs");
+    list->slabs = grown;
     list->slabs[list->count++] = slab;
     return ONWARD_OK;
 }
