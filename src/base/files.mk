@@ -55,7 +55,6 @@ libbase_la_SOURCES = \
 	src/base/message.h \
 	src/base/message_table.h \
 	src/base/outage.h \
-	src/base/option_count.h \
 	src/base/pages.c \
 	src/base/pages.h \
 	src/base/path_traits.c \

@@ -39,7 +39,7 @@ static void write_sealed(const char *path, uint32_t subtask_count, uint8_t torn,
          at += sizeof(struct journal_record)) {
         struct journal_record record;
         memcpy(&record, data + at, sizeof record);
-        if (journal_add(journal, &record) != ONWARD_OK)
+        if (journal_add(journal, &record, NULL) != ONWARD_OK)
             break;
     }
     fuzz_expect(journal_flush(journal, NULL) == ONWARD_OK, "room");
@@ -57,7 +57,7 @@ static void append(const char *path, struct seen *seen)
     struct journal_record record = {.kind = JOURNAL_DONE, .run_us = 4711};
     uint32_t before = seen->count;
     fuzz_expect(journal_open(path, seen->subtask_count, &journal, &error) == ONWARD_OK, "opened");
-    fuzz_expect(journal_add(journal, &record) == ONWARD_OK, "added");
+    fuzz_expect(journal_add(journal, &record, NULL) == ONWARD_OK, "added");
     fuzz_expect(journal_flush(journal, &error) == ONWARD_OK, "flushed");
     journal_close(journal);
     fuzz_expect(read_all(path, seen, &error) == ONWARD_OK, "read again");

@@ -25,7 +25,7 @@ static void check_written(struct commands_writer *writer)
     snprintf(path, sizeof path, "%s/commands", scratch());
     unlink(path);
     fuzz_expect(commands_publish(writer, path, NULL) == ONWARD_OK, "published");
-    fuzz_expect(commands_open(path, true, &commands, NULL) == ONWARD_OK, "opened");
+    fuzz_expect(commands_open(scratch(), "commands", true, &commands, NULL) == ONWARD_OK, "opened");
     fuzz_expect(commands_count(commands) == commands_added(writer), "as many commands");
     for (uint32_t i = 0; i < commands_count(commands); i++)
         check_command(commands, i);

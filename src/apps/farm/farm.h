@@ -18,6 +18,7 @@
 #include "onward.h"
 
 enum {
+    FARM_RUN_BYTES = 4000,
     FARM_GIVE_LIMIT = 512,   /* the most subtasks that a worker holds */
     FARM_MAX_MEMBERS = 16384 /* the same limit as in src/core */
 };
@@ -26,17 +27,18 @@ enum {
 #define FARM_SCRATCH "logs/.output-"
 
 struct farm_settings {
-    double timeout_s;   /* the limit for one attempt; 0: none */
-    double grace_s;     /* between SIGTERM and SIGKILL */
-    uint32_t retries;   /* how often a failed subtask runs again */
-    uint32_t max_fails; /* no subtask starts after so many have failed; 0: no limit */
-    struct halt halt;   /* the --halt condition, which also stops new subtasks */
-    double delay_s;     /* the pause between the starts of two subtasks */
+    char run[FARM_RUN_BYTES]; /* the run directory */
+    double timeout_s;         /* the limit for one attempt; 0: none */
+    double grace_s;           /* between SIGTERM and SIGKILL */
+    uint32_t retries;         /* how often a failed subtask runs again */
+    uint32_t max_fails;       /* no subtask starts after so many have failed; 0: no limit */
+    struct halt halt;         /* the --halt condition, which also stops new subtasks */
+    double delay_s;           /* the pause between the starts of two subtasks */
     struct runner_limits limits;
     uint32_t max_losses; /* a subtask that takes down so many workers is set aside */
     bool keep_order;
     /* This shell runs every command. If NULL, /bin/sh runs the commands that need a shell. */
-    char *shell;
+    const char *shell;
 };
 
 /* A subtask as it is given out; also the runner's order. Subtasks are counted from 0 here, and from
@@ -73,7 +75,6 @@ struct farm_control;
 struct farm_control *farm_control_create(const struct farm_settings *settings,
                                          uint32_t subtask_count);
 void farm_control_destroy(struct farm_control *control);
-void farm_control_open(struct farm_control *control, struct onward *ow);
 int64_t farm_lead(void *context);
 void farm_members(void *context, const struct onward_member *members, uint32_t count);
 void farm_request(void *context, uint32_t member, const void *bytes, size_t size);

@@ -50,11 +50,6 @@ void farm_control_destroy(struct farm_control *control)
     free(control);
 }
 
-void farm_control_open(struct farm_control *control, struct onward *ow)
-{
-    control->ow = ow;
-}
-
 /* Returns true while the farm should wait for a full or unreachable disk. Warns when the wait
  * begins. */
 static bool waits_for_room(struct farm_control *control)
@@ -108,9 +103,7 @@ static int read_files(struct farm_control *control)
     if (!control->queue)
         return error_set(&control->error, ONWARD_ERR_MEMORY, "no memory for %u subtasks",
                          control->subtask_count);
-    int code = file_join(path, sizeof path, run, "commands", &control->error);
-    if (code == ONWARD_OK)
-        code = commands_open(path, true, &control->commands, &control->error);
+    int code = commands_open(run, "commands", true, &control->commands, &control->error);
     if (code == ONWARD_OK)
         code = file_join(path, sizeof path, run, "journal", &control->error);
     if (code == ONWARD_OK)
@@ -143,6 +136,7 @@ static void remove_scratch(const struct farm_control *control)
 int64_t farm_lead(void *context)
 {
     struct farm_control *control = ((struct member *)context)->control;
+    control->ow = ((struct member *)context)->ow;
     remove_scratch(control);
     int code = read_files(control);
     if (code == ONWARD_OK) {

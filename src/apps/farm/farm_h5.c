@@ -11,13 +11,14 @@
 /* Above this total size, result.h5 omits the text of the commands. */
 static const uint64_t max_command_bytes = 1ull << 30;
 
-struct texts {
+struct joined_commands {
     int64_t *end;
     unsigned char *bytes;
 };
 
 /* Concatenates all commands, and records the offset at which each one ends. */
-static int read_commands(struct farm_table *table, struct texts *texts, struct error *error)
+static int read_commands(struct farm_table *table, struct joined_commands *texts,
+                         struct error *error)
 {
     uint64_t total = 0, offset;
     uint32_t length;
@@ -43,7 +44,7 @@ static int read_commands(struct farm_table *table, struct texts *texts, struct e
 }
 
 static int put_commands(struct result *result, const struct farm_table *table,
-                        const struct texts *texts, struct error *error)
+                        const struct joined_commands *texts, struct error *error)
 {
     static const char *const row[] = {"row"}, *const byte[] = {"byte"};
     const uint64_t rows = table->rows, total = (uint64_t)texts->end[rows - 1];
@@ -102,7 +103,7 @@ static int put_head(struct result *result, const struct farm_table *table, struc
 int farm_write_h5(struct farm_table *table, const char *run, const char *task, struct error *error)
 {
     char path[4096];
-    struct texts texts = {NULL, NULL};
+    struct joined_commands texts = {NULL, NULL};
     struct result *result = NULL;
     int code = file_join(path, sizeof path, run, "result.h5", error);
     if (code == ONWARD_OK)

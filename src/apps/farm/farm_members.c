@@ -243,12 +243,8 @@ int farm_output_problem(const struct farm_control *control)
 
 void farm_add(struct farm_control *control, const struct journal_record *record)
 {
-    if (journal_add(control->journal, record) == ONWARD_OK)
-        return;
-    if (journal_flush(control->journal, &control->error) != ONWARD_OK)
+    if (journal_add(control->journal, record, &control->error) != ONWARD_OK)
         farm_stop_for(control, &control->error);
-    else
-        journal_add(control->journal, record);
 }
 
 void farm_count_failure(struct farm_control *control)

@@ -1,12 +1,10 @@
 /* farm_result.c - writes a farm's final files from its journal: results.tsv, result.h5,
  * summary.json, and the joined outputs. results.tsv has the columns of a GNU parallel joblog. */
 #include <errno.h>
-#include <fcntl.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "apps/farm/commands/commands.h"
@@ -98,9 +96,7 @@ static bool make_columns(struct farm_table *table)
 static int read_table(const char *run, struct farm_table *table, struct error *error)
 {
     char path[4096];
-    int code = file_join(path, sizeof path, run, "commands", error);
-    if (code == ONWARD_OK)
-        code = commands_open(path, true, &table->commands, error);
+    int code = commands_open(run, "commands", true, &table->commands, error);
     if (code != ONWARD_OK)
         return code;
     table->rows = commands_count(table->commands);
@@ -159,42 +155,39 @@ static int write_summary(const struct farm_table *table, const char *run, struct
     return run_file_save(run, "summary.json", summary, error);
 }
 
-static int append(const struct farm_table *table, int to, uint64_t *at, const char *from,
-                  const char *path, struct error *error)
+static int append(const struct farm_table *table, const char *piece, struct file_stream *to,
+                  struct error *error)
 {
-    static char bytes[COPY_BYTES];
-    ssize_t got = 0;
     int code = ONWARD_OK;
-    int fd = open(from, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) /* the output may have been lost with its host */
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", from);
-    while (code == ONWARD_OK && (got = read(fd, bytes, sizeof bytes)) > 0) {
-        give_time(table, 0);
-        code = file_write_at(to, bytes, (size_t)got, *at, path, error);
-        *at += (uint64_t)got;
+    FILE *from = fopen(piece, "re");
+    if (!from) /* the output may have been lost with its host */
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", piece);
+    for (uint64_t missing = 0; code == ONWARD_OK && missing == 0; give_time(table, 0)) {
+        missing = COPY_BYTES;
+        code = commands_copy(from, &missing, to->file, to->path, error);
     }
-    if (got < 0)
-        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", from);
-    close(fd);
+    fclose(from);
     return code;
 }
 
-static int join_pieces(const struct farm_table *table, const char *run, const char *kind, int fd,
+static int join_pieces(const struct farm_table *table, const char *run, const char *kind,
                        const char *path, struct error *error)
 {
     const int64_t *sizes =
         strcmp(kind, "out") == 0 ? table->columns.out_bytes : table->columns.err_bytes;
-    uint64_t at = 0;
-    int code = ONWARD_OK;
+    struct file_stream stream;
+    int code = file_stream_open(&stream, path, error);
+    if (code != ONWARD_OK)
+        return code;
     for (uint32_t row = 0; row < table->rows && code == ONWARD_OK; row++) {
         char piece[4200];
         give_time(table, row);
         if (sizes[row] == 0)
             continue;
         commands_output_path(run, row + 1, kind, piece, sizeof piece);
-        code = append(table, fd, &at, piece, path, error);
+        code = append(table, piece, &stream, error);
     }
-    return code;
+    return file_stream_finish(code, &stream, error);
 }
 
 static void remove_pieces(const struct farm_table *table, const char *run, const char *kind)
@@ -212,16 +205,10 @@ static void remove_pieces(const struct farm_table *table, const char *run, const
 static int join_output(const struct farm_table *table, const char *run, const char *kind,
                        const char *name, struct error *error)
 {
-    char path[4096], temporary[4200];
-    int fd;
+    char path[4096];
     int code = file_join(path, sizeof path, run, name, error);
-    if (code == ONWARD_OK && access(path, F_OK) != 0) {
-        code = file_temporary(path, temporary, sizeof temporary, &fd, error);
-        if (code != ONWARD_OK)
-            return code;
-        code = join_pieces(table, run, kind, fd, path, error);
-        code = file_finish(code, fd, temporary, path, NULL, error);
-    }
+    if (code == ONWARD_OK && access(path, F_OK) != 0)
+        code = join_pieces(table, run, kind, path, error);
     if (code == ONWARD_OK)
         remove_pieces(table, run, kind);
     return code;

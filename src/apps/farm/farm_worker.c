@@ -11,7 +11,6 @@
 #include "apps/farm/farm.h"
 #include "apps/farm/farm_result.h"
 #include "apps/farm/farm_worker.h"
-#include "apps/frame/member.h"
 #include "base/clock.h"
 #include "store/rundir/rundir.h"
 
@@ -53,11 +52,6 @@ struct farm_worker *farm_worker_create(struct runner *runner)
     if (worker)
         worker->runner = runner;
     return worker;
-}
-
-void farm_worker_open(struct farm_worker *worker, struct onward *ow)
-{
-    worker->ow = ow;
 }
 
 /* Drops the results that the controller has confirmed. */
@@ -272,9 +266,9 @@ static void work_until_change(struct farm_worker *worker, const struct onward_ro
 
 /* Writes the result files, waiting for room on a full disk. If none comes, the task stops and can
  * be resumed. */
-static void write_results(struct onward *ow, const char *run, const struct farm_settings *settings)
+static void write_results(struct onward *ow, const struct farm_settings *settings)
 {
-    const char *task = strrchr(run, '/'), *room = getenv("ONWARD_ROOM_S");
+    const char *run = settings->run, *task = strrchr(run, '/'), *room = getenv("ONWARD_ROOM_S");
     double limit_s = room && atof(room) > 0 ? atof(room) : ROOM_S, pause_s = 0.25;
     int64_t begin_ns = clock_ns(), next_ns = begin_ns;
     struct error error;
@@ -297,18 +291,17 @@ static void write_results(struct onward *ow, const char *run, const struct farm_
     onward_give_up(ow, ONWARD_ERR_STOPPED, error.text);
 }
 
-int farm_work(struct farm_worker *worker, struct onward *ow, const struct farm_settings *settings)
+int farm_work(struct member *member)
 {
-    const char *run = onward_run_directory(ow);
+    struct farm_worker *worker = member->worker;
+    struct onward *ow = worker->ow = member->ow;
     struct onward_role role;
     int verdict;
-    if (!runner_setup(worker->runner, run, strlen(run)))
-        return ONWARD_ERR_IO;
     while ((verdict = onward_next(ow, &role)) > ONWARD_DONE) {
         if (verdict == ONWARD_STEP)
             work_until_change(worker, &role);
         else if (role.rank == 0)
-            write_results(ow, run, settings);
+            write_results(ow, member->settings);
     }
     return verdict;
 }

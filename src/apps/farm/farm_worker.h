@@ -3,6 +3,7 @@
 #define FARM_FARM_WORKER_H
 
 #include "apps/farm/farm.h"
+#include "apps/frame/member.h"
 
 struct farm_worker;
 struct farm_worker *farm_worker_create(struct runner *runner);
@@ -12,7 +13,6 @@ void farm_changed(void *context); /* an epoch opened */
 void farm_idle(void *context);
 /* Runs subtasks until the task ends; rank 0 then writes the result files. Returns the last result
  * of onward_next. */
-int farm_work(struct farm_worker *worker, struct onward *ow, const struct farm_settings *settings);
-void farm_worker_open(struct farm_worker *worker, struct onward *ow);
+int farm_work(struct member *member);
 
 #endif

@@ -9,17 +9,12 @@
 struct member {
     void *control, *worker;
     const void *settings;
+    struct onward *ow; /* member_take_part sets this before the first call of the service */
 };
 
-struct member_program {
-    const char *name;
-    const struct onward_service *service; /* member_take_part supplies the context */
-    void (*open)(struct member *member, struct onward *ow);
-    int (*work)(struct member *member, struct onward *ow);
-};
-/* Opens the task, runs as the controller or as a worker, and closes the task. Prints any failure
- * that the launcher does not report. Returns enum onward_error. */
-int member_take_part(const struct member_program *program, struct member *member,
-                     const struct onward_options *options);
+/* Opens the task, runs as the controller or else calls `work`, and closes the task. Prints any
+ * failure that the launcher does not report. Returns enum onward_error. */
+int member_take_part(struct member *member, const struct onward_options *options,
+                     int (*work)(struct member *member));
 
 #endif

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "apps/frame/member.h"
 #include "fixed_ranks/command/rank_settings.h"
 #include "onward.h"
 
@@ -38,7 +39,6 @@ struct gang_standing {
 struct gang_control;
 struct gang_control *gang_control_create(const struct rank_settings *settings);
 void gang_control_destroy(struct gang_control *control);
-void gang_control_open(struct gang_control *control, struct onward *ow);
 int64_t gang_lead(void *context);
 void gang_members(void *context, const struct onward_member *members, uint32_t count);
 void gang_request(void *context, uint32_t member, const void *bytes, size_t size);
@@ -49,9 +49,8 @@ struct gang_worker;
 struct gang_worker *gang_worker_create(const struct rank_settings *settings,
                                        struct runner **runners);
 void gang_worker_destroy(struct gang_worker *worker);
-void gang_worker_open(struct gang_worker *worker, struct onward *ow);
 void gang_take_answer(void *context, const void *bytes, size_t size);
 void gang_idle(void *context);
-int gang_work(struct gang_worker *worker, struct onward *ow);
+int gang_work(struct member *member);
 
 #endif

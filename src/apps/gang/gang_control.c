@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "apps/frame/member.h"
 #include "apps/gang/gang.h"
 #include "base/clock.h"
 #include "base/private_mode.h"
@@ -66,11 +65,6 @@ void gang_control_destroy(struct gang_control *control)
     free(control);
 }
 
-void gang_control_open(struct gang_control *control, struct onward *ow)
-{
-    control->ow = ow;
-}
-
 static int64_t steps(const struct gang_control *control)
 {
     if (control->complete)
@@ -82,7 +76,6 @@ static int64_t steps(const struct gang_control *control)
 static void add_failure(const struct gang_control *control, const struct gang_member *member,
                         json_t *gang)
 {
-    const char *run = onward_run_directory(control->ow);
     struct rank_order order = member->wish.first;
     char path[PATH_BYTES];
     order.local_rank += member->standing.failed_rank - order.name.id;
@@ -91,9 +84,9 @@ static void add_failure(const struct gang_control *control, const struct gang_me
     json_object_set_new(gang, "host", json_string(member->host));
     json_object_set_new(gang, "exit_status", json_integer(member->standing.exit_status));
     json_object_set_new(gang, "signal", json_integer(member->standing.signal));
-    rank_log_path(&control->settings, run, &order, RANK_LOG_ERR, path, sizeof path);
+    rank_log_path(&control->settings, &order, RANK_LOG_ERR, path, sizeof path);
     json_object_set_new(gang, "log", json_string(path));
-    rank_log_path(&control->settings, run, &order, RANK_LOG_ERROR_FILE, path, sizeof path);
+    rank_log_path(&control->settings, &order, RANK_LOG_ERROR_FILE, path, sizeof path);
     json_object_set_new(gang, "error_file", json_string(path));
 }
 
@@ -111,8 +104,9 @@ static int save(struct gang_control *control, const struct gang_member *failed)
 int64_t gang_lead(void *context)
 {
     struct gang_control *control = ((struct member *)context)->control;
-    const char *run = onward_run_directory(control->ow);
+    const char *run = control->settings.run;
     char path[PATH_BYTES + 16];
+    control->ow = ((struct member *)context)->ow;
     json_t *gang = run_file_load(run, "gang.json"); /* a missing file gives zeros */
     control->generation = (uint32_t)json_integer_value(json_object_get(gang, "generation"));
     control->restarts = (uint32_t)json_integer_value(json_object_get(gang, "restarts"));

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "apps/frame/member.h"
 #include "apps/gang/gang.h"
 #include "base/clock.h"
 #include "fixed_ranks/command/rank_address.h"
@@ -55,11 +54,6 @@ void gang_worker_destroy(struct gang_worker *worker)
     free(worker);
 }
 
-void gang_worker_open(struct gang_worker *worker, struct onward *ow)
-{
-    worker->ow = ow;
-}
-
 static void begin(struct gang_worker *worker, const struct rank_order *first)
 {
     worker->standing = (struct gang_standing){.sequence = worker->standing.sequence,
@@ -69,8 +63,7 @@ static void begin(struct gang_worker *worker, const struct rank_order *first)
         struct rank_order order = *first;
         order.name.id += i;
         order.local_rank += i;
-        rank_logs_follow(worker->settings, onward_run_directory(worker->ow), &order,
-                         &worker->tees[2 * i]);
+        rank_logs_follow(worker->settings, &order, &worker->tees[2 * i]);
         if (!runner_give(worker->runners[i], &order, 1))
             _exit(GONE_EXIT);
         worker->standing.running++;
@@ -177,14 +170,12 @@ static void finish(struct gang_worker *worker)
     look(worker);
 }
 
-int gang_work(struct gang_worker *worker, struct onward *ow)
+int gang_work(struct member *member)
 {
-    const char *run = onward_run_directory(ow);
+    struct gang_worker *worker = member->worker;
+    struct onward *ow = worker->ow = member->ow;
     struct onward_role role;
     int verdict;
-    for (uint32_t i = 0; i < worker->settings->per_worker; i++)
-        if (!runner_setup(worker->runners[i], run, strlen(run)))
-            return ONWARD_ERR_IO;
     while ((verdict = onward_next(ow, &role)) > ONWARD_DONE)
         while (onward_poll(ow)) {
             struct pollfd fd = {runner_fd(worker->runners[0]), POLLIN, 0};

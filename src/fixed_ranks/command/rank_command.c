@@ -1,55 +1,18 @@
 /* rank_command.c - turns a rank_order into a command with torchrun's environment variables. This
  * code runs in the runner. */
+#include "fixed_ranks/command/rank_command.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/slurm_step.h"
-#include "base/texts.h"
-#include "fixed_ranks/command/rank_command.h"
-#include "fixed_ranks/command/rank_logs.h"
-#include "fixed_ranks/command/rank_settings.h"
 #include "host/setup/stored_input.h"
 
-enum { VARIABLES = 26, RUN_BYTES = 4000, VARIABLE_BYTES = RUNNER_PATH_BYTES + 64 };
-
-static char one_thread[] = "OMP_NUM_THREADS=1";
-static char handles_errors[] = "TORCH_NCCL_ASYNC_ERROR_HANDLING=1";
-
-struct rank_command {
-    const struct rank_settings *settings;
-    struct texts arguments; /* the command, with ${local_rank} filled in */
-    char **environment;
-    /* The environment's last entry, for OMP_NUM_THREADS; NULL if the user has set that variable. */
-    char **threads;
-    char run[RUN_BYTES];
-    char variables[VARIABLES][VARIABLE_BYTES];
-    char logs[RANK_LOG_ERROR_FILE + 1][RUNNER_PATH_BYTES];
-};
-
-void rank_command_destroy(struct rank_command *command)
-{
-    if (!command)
-        return;
-    texts_clear(&command->arguments);
-    free(command->environment);
-    free(command);
-}
-
-void rank_command_setup(void *context, const void *run, size_t size)
-{
-    struct rank_command *command = context;
-    snprintf(command->run, sizeof command->run, "%.*s", (int)size, (const char *)run);
-}
-
-static void set_text(struct rank_command *command, int place, const char *name, const char *value)
-{
-    snprintf(command->variables[place], VARIABLE_BYTES, "%s=%s", name, value);
-}
-
-/* Leaves a rank only its own GPU of those that are visible. Returns the next free place. */
-static int set_device(struct rank_command *command, int place, uint32_t local_rank)
+/* Leaves a rank only its own GPU of those that are visible. */
+static void set_device(struct texts *environment, uint32_t local_rank)
 {
     const char *hip = getenv("HIP_VISIBLE_DEVICES");
     bool is_hip = hip && *hip;
@@ -62,15 +25,14 @@ static int set_device(struct rank_command *command, int place, uint32_t local_ra
         snprintf(device, sizeof device, "%.*s", (int)length, list);
         list += length + (list[length] == ',');
     }
-    set_text(command, place++, "CUDA_VISIBLE_DEVICES", device);
+    texts_set(environment, "CUDA_VISIBLE_DEVICES", "%s", device);
     if (is_hip)
-        set_text(command, place++, "HIP_VISIBLE_DEVICES", device);
-    return place;
+        texts_set(environment, "HIP_VISIBLE_DEVICES", "%s", device);
 }
 
 /* A rank would inherit the numbers of onward's own job step. It gets those of `srun torchrun', or
- * of `srun python' if the job has a task for each rank. Returns the next free place. */
-static int set_slurm(struct rank_command *command, int place, const struct rank_order *order)
+ * of `srun python' if the job has a task for each rank. */
+static void set_slurm(struct texts *environment, const struct rank_order *order)
 {
     const char *tasks = getenv("SLURM_NTASKS"), *per_node = getenv("SLURM_NTASKS_PER_NODE");
     bool is_task = per_node ? strtoul(per_node, NULL, 10) == order->local_world_size
@@ -85,20 +47,16 @@ static int set_slurm(struct rank_command *command, int place, const struct rank_
                    {"SLURM_NODEID", order->group_rank},
                    {"SLURM_NTASKS", count},
                    {"SLURM_NPROCS", count}};
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
-        const char *name = numbers[i].name, *inherited = getenv(name);
-        if (inherited && stays)
-            set_text(command, place++, name, inherited);
-        else if (inherited)
-            snprintf(command->variables[place++], VARIABLE_BYTES, "%s=%u", name, numbers[i].value);
-    }
-    return place;
+    for (size_t i = 0; !stays && i < sizeof numbers / sizeof *numbers; i++)
+        if (getenv(numbers[i].name))
+            texts_set(environment, numbers[i].name, "%u", numbers[i].value);
 }
 
-/* Sets torchrun's variables, with one role for all ranks, and then onward's own. Returns their
- * number, which is the same for each order. */
-static int set_variables(struct rank_command *command, const struct rank_order *order)
+/* Sets torchrun's variables, with one role for all ranks, and then onward's own. The user's
+ * OMP_NUM_THREADS and NCCL settings win over the defaults, as under torchrun. */
+static void set_variables(struct rank_command *command, const struct rank_order *order)
 {
+    struct texts *environment = &command->environment;
     const struct rank_settings *settings = command->settings;
     const struct {
         const char *name;
@@ -116,48 +74,35 @@ static int set_variables(struct rank_command *command, const struct rank_order *
                    {"TORCHELASTIC_MAX_RESTARTS", order->max_restarts},
                    {"ONWARD_GENERATION", order->name.attempt},
                    {"ONWARD_RANK", order->name.id}};
-    int count = 0;
-    for (; count < (int)(sizeof numbers / sizeof *numbers); count++)
-        snprintf(command->variables[count], VARIABLE_BYTES, "%s=%u", numbers[count].name,
-                 numbers[count].value);
-    set_text(command, count++, "MASTER_ADDR", order->address);
-    set_text(command, count++, "ROLE_NAME", settings->role);
-    set_text(command, count++, "TORCHELASTIC_RUN_ID",
-             settings->run_id ? settings->run_id : settings->task);
-    set_text(command, count++, "TORCHELASTIC_ERROR_FILE", command->logs[RANK_LOG_ERROR_FILE]);
-    set_text(command, count++, "TORCHELASTIC_USE_AGENT_STORE", "False");
-    snprintf(command->variables[count++], VARIABLE_BYTES, "ONWARD_RESTART_DIR=%s/restart",
-             command->run);
-    count = set_slurm(command, count, order);
-    return settings->has_virtual_ranks ? set_device(command, count, order->local_rank) : count;
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+        texts_set(environment, numbers[i].name, "%u", numbers[i].value);
+    texts_set(environment, "MASTER_ADDR", "%s", order->address);
+    texts_set(environment, "ROLE_NAME", "%s", settings->role);
+    texts_set(environment, "TORCHELASTIC_RUN_ID", "%s",
+              settings->run_id ? settings->run_id : settings->task);
+    texts_set(environment, "TORCHELASTIC_ERROR_FILE", "%s", command->logs[RANK_LOG_ERROR_FILE]);
+    texts_set(environment, "TORCHELASTIC_USE_AGENT_STORE", "False");
+    texts_set(environment, "ONWARD_RESTART_DIR", "%s/restart", settings->run);
+    if (!getenv("TORCH_NCCL_ASYNC_ERROR_HANDLING"))
+        texts_set(environment, "TORCH_NCCL_ASYNC_ERROR_HANDLING", "1");
+    if (!getenv("OMP_NUM_THREADS") && order->local_world_size > 1) /* They share the cores. */
+        texts_set(environment, "OMP_NUM_THREADS", "1");
+    set_slurm(environment, order);
+    if (settings->has_virtual_ranks)
+        set_device(environment, order->local_rank);
 }
 
-/* The user's OMP_NUM_THREADS and NCCL settings win over the defaults, as under torchrun. */
-struct rank_command *rank_command_create(const struct rank_settings *settings)
+static void put_given_variables(struct rank_command *command, const struct rank_order *order)
 {
-    const struct rank_order nobody = {.port = 0};
-    char *own[VARIABLES + 2];
-    size_t count = 0;
-    struct rank_command *command = calloc(1, sizeof *command);
-    if (!command)
-        return NULL;
-    command->settings = settings;
-    /* The names are needed to filter out inherited variables. */
-    for (size_t named = (size_t)set_variables(command, &nobody); count < named; count++)
-        own[count] = command->variables[count];
-    if (!getenv("TORCH_NCCL_ASYNC_ERROR_HANDLING"))
-        own[count++] = handles_errors;
-    bool has_threads = getenv("OMP_NUM_THREADS") != NULL;
-    if (!has_threads)
-        own[count++] = one_thread;
-    command->environment = runner_environment(own, count);
-    if (!command->environment) {
-        free(command);
-        return NULL;
+    static const char option[] = "--env=";
+    const struct rank_settings *settings = command->settings;
+    char text[RUNNER_PATH_BYTES];
+    for (char *const *word = settings->options; word < settings->command; word++) {
+        if (!begins_with(*word, option))
+            continue;
+        rank_fill_names(settings, order, *word + strlen(option), true, text, sizeof text);
+        runner_put_variable(&command->environment, text);
     }
-    for (char **each = command->environment; !has_threads && *each; each++)
-        command->threads = each;
-    return command;
 }
 
 /* A number is shorter than ${local_rank}, so no word grows. */
@@ -179,18 +124,18 @@ int rank_command_prepare(void *context, const void *bytes, struct runner_launch 
     struct rank_command *command = context;
     const struct rank_order *order = bytes;
     for (enum rank_log log = RANK_LOG_OUT; log <= RANK_LOG_ERROR_FILE; log++)
-        rank_log_path(command->settings, command->run, order, log, command->logs[log],
-                      RUNNER_PATH_BYTES);
+        rank_log_path(command->settings, order, log, command->logs[log], RUNNER_PATH_BYTES);
     unlink(command->logs[RANK_LOG_ERROR_FILE]); /* it would tell of an earlier generation */
+    texts_clear(&command->environment);
+    command->environment = runner_environment();
     set_variables(command, order);
-    if (command->threads) /* several processes on a host share its cores */
-        *command->threads = order->local_world_size > 1 ? one_thread : NULL;
-    launch->environment = command->environment;
+    put_given_variables(command, order);
+    launch->environment = command->environment.at;
     launch->input = getenv(INPUT_VARIABLE);
     launch->output = command->logs[RANK_LOG_OUT];
     launch->error_output = command->logs[RANK_LOG_ERR];
     launch->appends = true;
-    if (!fill_arguments(command, order))
+    if (!fill_arguments(command, order) || command->environment.lacks_memory)
         return error_set(error, ONWARD_ERR_MEMORY, "the command: out of memory");
     launch->arguments = command->arguments.at;
     return ONWARD_OK;

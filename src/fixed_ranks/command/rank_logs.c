@@ -15,8 +15,8 @@ static bool is_chosen(const char *streams, const struct rank_order *order, enum 
            (log == RANK_LOG_OUT ? RANK_OUT : RANK_ERR);
 }
 
-void rank_log_path(const struct rank_settings *settings, const char *run,
-                   const struct rank_order *order, enum rank_log log, char *path, size_t path_bytes)
+void rank_log_path(const struct rank_settings *settings, const struct rank_order *order,
+                   enum rank_log log, char *path, size_t path_bytes)
 {
     static const char *const ours[] = {"out", "err", "error.json"};
     static const char *const theirs[] = {"stdout.log", "stderr.log", "error.json"};
@@ -27,7 +27,7 @@ void rank_log_path(const struct rank_settings *settings, const char *run,
                  settings->run_id ? settings->run_id : "none", settings->task, order->group_rank,
                  order->restarts, order->local_rank, theirs[log]);
     else
-        snprintf(path, path_bytes, "%s/logs/rank-%u.%s", run, order->name.id, ours[log]);
+        snprintf(path, path_bytes, "%s/logs/rank-%u.%s", settings->run, order->name.id, ours[log]);
 }
 
 void rank_fill_names(const struct rank_settings *settings, const struct rank_order *order,
@@ -78,19 +78,19 @@ static bool is_shown(const struct rank_settings *settings, const struct rank_ord
 }
 
 /* The directory of the error file is that of all the rank's files under --log-dir. */
-void rank_logs_follow(const struct rank_settings *settings, const char *run,
-                      const struct rank_order *order, struct rank_tee tees[2])
+void rank_logs_follow(const struct rank_settings *settings, const struct rank_order *order,
+                      struct rank_tee tees[2])
 {
     char path[RUNNER_PATH_BYTES], directory[RUNNER_PATH_BYTES], prefix[RANK_PREFIX_BYTES];
     struct error error;
-    rank_log_path(settings, run, order, RANK_LOG_ERROR_FILE, path, sizeof path);
+    rank_log_path(settings, order, RANK_LOG_ERROR_FILE, path, sizeof path);
     if (settings->log_directory &&
         (file_parent(directory, sizeof directory, path, &error) != ONWARD_OK ||
          file_make_user_directories(directory, &error) != ONWARD_OK))
         say("--log-dir: %s", error.text);
     for (enum rank_log log = RANK_LOG_OUT; log <= RANK_LOG_ERR; log++) {
         rank_tee_close(&tees[log]);
-        rank_log_path(settings, run, order, log, path, sizeof path);
+        rank_log_path(settings, order, log, path, sizeof path);
         if (is_shown(settings, order, log, prefix, sizeof prefix))
             rank_tee_begin(&tees[log], path, prefix,
                            log == RANK_LOG_OUT ? STDOUT_FILENO : STDERR_FILENO);

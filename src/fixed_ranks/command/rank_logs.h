@@ -8,13 +8,12 @@
 enum rank_log { RANK_LOG_OUT, RANK_LOG_ERR, RANK_LOG_ERROR_FILE };
 
 /* The files are in logs/ of the run directory. With --log-dir they follow torchrun's layout. */
-void rank_log_path(const struct rank_settings *settings, const char *run,
-                   const struct rank_order *order, enum rank_log log, char *path,
-                   size_t path_bytes);
+void rank_log_path(const struct rank_settings *settings, const struct rank_order *order,
+                   enum rank_log log, char *path, size_t path_bytes);
 
 /* Begins to show a rank's output and errors, as far as the settings ask for that. */
-void rank_logs_follow(const struct rank_settings *settings, const char *run,
-                      const struct rank_order *order, struct rank_tee tees[2]);
+void rank_logs_follow(const struct rank_settings *settings, const struct rank_order *order,
+                      struct rank_tee tees[2]);
 
 /* Copies a template, and fills in ${local_rank}. With `all`, also the other names of a prefix. */
 void rank_fill_names(const struct rank_settings *settings, const struct rank_order *order,

@@ -3,8 +3,11 @@
 #define FIXED_RANKS_RANK_OPTIONS_H
 
 #include "fixed_ranks/command/rank_settings.h"
+#include "onward.h"
 
-/* Exits with status 2 after a bad option. The settings point into argv, and lack the task. */
-struct rank_settings rank_options_parse(int argc, char **argv);
+/* The settings point into argv and the options. Fails unless the launcher has started this process.
+ */
+int rank_options_read(int argc, char **argv, const struct onward_options *options,
+                      struct rank_settings *settings, struct error *error);
 
 #endif

@@ -11,8 +11,8 @@
 enum {
     RANK_MAX_PER_WORKER = 256,
     RANK_MAX_MEMBERS = 16384, /* the same limit as in src/core */
-    RANK_MAX_VARIABLES = 160,
-    RANK_ADDRESS_BYTES = 256
+    RANK_ADDRESS_BYTES = 256,
+    RANK_RUN_BYTES = 4000
 };
 
 /* torchrun does not wait for what a rank leaves behind, such as a TensorBoard. Helpers that end
@@ -25,10 +25,11 @@ struct rank_settings {
     double grace_s;
     char *const *command;
     const char *task, *role;
-    const char *run_id; /* NULL: the task */
-    bool by_node;       /* The line is torchrun's: only one worker of each host gets ranks. */
+    char run[RANK_RUN_BYTES]; /* the run directory */
+    const char *run_id;       /* NULL: the task */
+    bool by_node;             /* The line is torchrun's: only one worker of each host gets ranks. */
     bool has_virtual_ranks;
-    const char *variables[RANK_MAX_VARIABLES + 1]; /* of --env; they end with NULL */
+    char *const *options; /* the words before the command, for their --env=NAME[=VALUE] */
 
     /* If `nodes` is not 0, this task is only one of them, and other launchers start the rest. */
     uint32_t nodes, node_rank;

@@ -40,18 +40,18 @@ static int take_part(struct onward_options *options, struct rank_processes *proc
 
 int main(int argc, char **argv)
 {
-    struct rank_settings settings = rank_options_parse(argc, argv);
+    struct rank_settings settings;
     struct onward_options options;
     struct rank_processes processes;
     struct served_ranks served = {0};
     struct error error;
     onward_options_init(&options);
-    if (options.fixed_ranks <= 0 || !options.task) {
+    if (options.fixed_ranks <= 0) {
         say("onward-torchrun: expected to be started by `onward torchrun'");
         return EXIT_USAGE;
     }
-    settings.task = options.task;
-    if (rank_processes_open(&processes, &settings, &error) != ONWARD_OK ||
+    if (rank_options_read(argc, argv, &options, &settings, &error) != ONWARD_OK ||
+        rank_processes_open(&processes, &settings, &error) != ONWARD_OK ||
         (processes.is_of_step &&
          step_rank_read_served(&served, (uint32_t)options.fixed_ranks, &error) != ONWARD_OK))
         return say_error(&error);

@@ -739,8 +739,7 @@ static bool start(struct member *member, struct rank_order *order)
         snapshot->ranks[i].part = (struct script_part *)(file->base + file->offset);
         snapshot->ranks[i].room_bytes = file->size;
     }
-    return failure_check(
-               member, rank_processes_begin(member->processes, ow->run.path, order, &ow->error)) &&
+    return failure_check(member, rank_processes_begin(member->processes, order, &ow->error)) &&
            (!member->has_restored ||
             failure_check(member, snapshot_restore(snapshot, ow, &member->team))) &&
            (!member->processes->is_of_step || admit_ranks(member));

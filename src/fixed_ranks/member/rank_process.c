@@ -14,101 +14,52 @@
 
 #include "base/clock.h"
 #include "base/sandbox.h"
-#include "fixed_ranks/command/rank_logs.h"
 #include "fixed_ranks/member/protocol.h"
 
-enum { KILL_S = 3, LOOK_NS = 20000000, ENTRY_WORDS = 3, MOST_VARIABLES = 16384 };
+enum { KILL_S = 3, LOOK_NS = 20000000 };
 
 /* The runner's context: the rank's command, with onward's entry before the script. */
 struct launch_context {
-    const struct rank_settings *settings;
-    struct rank_command *command;
-    char *entry, *files_library; /* entry NULL: the command is no script of Python */
+    struct rank_command command;
+    const char *entry, *files_library; /* entry NULL: the command is no script of Python */
     char address[WIRE_ADDRESS_BYTES];
-    char **arguments;
+    struct texts arguments;
 };
 
-static size_t count_words(char *const *words)
+/* The entry gives the script the user's values of LD_PRELOAD and PYTHONHASHSEED back. A fixed
+ * PYTHONHASHSEED makes sets of strings keep their order in a new start. */
+static void set_entry_variables(const struct launch_context *context, struct texts *environment)
 {
-    size_t count = 0;
-    while (words[count])
-        count++;
-    return count;
-}
-
-static void take_setup(void *context, const void *run, size_t size)
-{
-    rank_command_setup(((struct launch_context *)context)->command, run, size);
-}
-
-/* Replaces the variable that `text` names. A text without a value removes it. */
-static void put_variable(char **list, char *text)
-{
-    size_t length = strcspn(text, "="), count = 0;
-    for (char **each = list; *each; each++)
-        if (strncmp(*each, text, length) != 0 || (*each)[length] != '=')
-            list[count++] = *each;
-    list[count] = text[length] ? text : NULL;
-    list[count + 1] = NULL;
-}
-
-/* The runner prepares one command in its life, so nothing is freed. The entry gives the script the
- * user's values of LD_PRELOAD and PYTHONHASHSEED back. A fixed PYTHONHASHSEED makes sets of strings
- * keep their order in a new start. */
-static char **list_variables(const struct launch_context *context, const struct rank_order *order,
-                             char *const *given)
-{
-    static char *list[MOST_VARIABLES + RANK_MAX_VARIABLES + 8],
-        filled[RANK_MAX_VARIABLES][RUNNER_PATH_BYTES];
-    static char preload[2 * RUNNER_PATH_BYTES], seed[] = "PYTHONHASHSEED=20261";
-    static char sandbox[2 * RUNNER_PATH_BYTES];
     const char *users = getenv("LD_PRELOAD");
-    if (count_words(given) > MOST_VARIABLES)
-        return NULL;
-    memcpy(list, given, count_words(given) * sizeof *list);
-    for (size_t i = 0; context->settings->variables[i]; i++) {
-        rank_fill_names(context->settings, order, context->settings->variables[i], true, filled[i],
-                        sizeof filled[i]);
-        put_variable(list, filled[i]);
-    }
-    if (!context->entry)
-        return list;
-    snprintf(preload, sizeof preload, "LD_PRELOAD=%s%s%s", users ? users : "", users ? ":" : "",
-             context->files_library);
-    put_variable(list, preload);
-    if (getenv(SANDBOX_VARIABLE) &&
-        snprintf(sandbox, sizeof sandbox, SANDBOX_VARIABLE "=%s", getenv(SANDBOX_VARIABLE)) > 0)
-        put_variable(list, sandbox);
+    texts_set(environment, "LD_PRELOAD", "%s%s%s", users ? users : "", users ? ":" : "",
+              context->files_library);
+    if (getenv(SANDBOX_VARIABLE))
+        texts_set(environment, SANDBOX_VARIABLE, "%s", getenv(SANDBOX_VARIABLE));
     if (!getenv("PYTHONHASHSEED"))
-        put_variable(list, seed);
-    return list;
+        texts_set(environment, "PYTHONHASHSEED", "20261");
 }
 
-/* `python -u SCRIPT...` becomes `python -u ENTRY ADDRESS RUN SCRIPT...`. */
+/* `python -u SCRIPT...` becomes `python -u ENTRY ADDRESS RUN SCRIPT...`. The runner prepares one
+ * command in its life, so nothing is freed. */
 static int prepare(void *launch_context, const void *order, struct runner_launch *launch,
                    struct error *error)
 {
-    static char run[RUNNER_PATH_BYTES];
     struct launch_context *context = launch_context;
-    int code = rank_command_prepare(context->command, order, launch, error);
-    if (code == ONWARD_OK &&
-        !(launch->environment = list_variables(context, order, launch->environment)))
-        code = error_set(error, ONWARD_ERR_LIMIT, "the environment: expected at most %d variables",
-                         MOST_VARIABLES);
+    struct texts *environment = &context->command.environment;
+    int code = rank_command_prepare(&context->command, order, launch, error);
     if (code != ONWARD_OK || !context->entry)
         return code;
-    size_t count = count_words(launch->arguments);
-    context->arguments = calloc(count + ENTRY_WORDS + 1, sizeof *context->arguments);
-    if (!context->arguments)
-        return error_set(error, ONWARD_ERR_MEMORY, "the command: out of memory");
-    snprintf(run, sizeof run, "%s/%s", getenv("ONWARD_DIR"), getenv("ONWARD_TASK"));
-    char *const first[] = {launch->arguments[0], launch->arguments[1], context->entry,
-                           context->address, run};
-    memcpy(context->arguments, first, sizeof first);
-    memcpy(context->arguments + 2 + ENTRY_WORDS, launch->arguments + 2,
-           (count - 2) * sizeof(char *));
-    launch->arguments = context->arguments;
-    return ONWARD_OK;
+    const char *const first[] = {
+        launch->arguments[0], launch->arguments[1],           context->entry,
+        context->address,     context->command.settings->run, NULL};
+    texts_add_all(&context->arguments, (char *const *)first);
+    texts_add_all(&context->arguments, launch->arguments + 2);
+    set_entry_variables(context, environment);
+    launch->arguments = context->arguments.at;
+    launch->environment = environment->at;
+    return context->arguments.lacks_memory || environment->lacks_memory
+               ? error_set(error, ONWARD_ERR_MEMORY, "the command: out of memory")
+               : ONWARD_OK;
 }
 
 int rank_processes_open(struct rank_processes *all, const struct rank_settings *settings,
@@ -120,24 +71,19 @@ int rank_processes_open(struct rank_processes *all, const struct rank_settings *
         all->list[i] = (struct rank_process){.listener = -1, .socket = -1, .pidfd = -1};
     if ((all->is_of_step = step_rank_open(&all->step)))
         return ONWARD_OK;
-    struct launch_context context = {.settings = settings,
-                                     .command = rank_command_create(settings),
+    struct launch_context context = {.command.settings = settings,
                                      .entry = getenv(SCRIPT_ENTRY_VARIABLE),
                                      .files_library = getenv(SCRIPT_FILES_VARIABLE)};
     struct runner_settings runner = {.order_bytes = sizeof(struct rank_order),
                                      .grace_s = settings->grace_s,
                                      .background_s = RANK_BACKGROUND_S,
                                      .context = &context,
-                                     .setup = take_setup,
                                      .prepare = prepare};
-    if (!context.command)
-        return error_set(error, ONWARD_ERR_MEMORY, "no memory to start");
-    if (!context.files_library || count_words(settings->command) < 3)
+    if (!context.files_library || !settings->command[1] || !settings->command[2])
         context.entry = NULL;
     snprintf(context.address, sizeof context.address, "onward-rank/%ld/%lld", (long)getpid(),
              (long long)clock_ns());
     int code = runner_start(&runner, &all->runner, error);
-    rank_command_destroy(context.command);
     if (code == ONWARD_OK && (all->list[0].listener = wire_listen(context.address)) < 0)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "the socket for the script");
     return code;
@@ -159,14 +105,13 @@ static int listen_for_ranks(struct rank_processes *all, struct error *error)
     return code;
 }
 
-int rank_processes_begin(struct rank_processes *all, const char *run,
-                         const struct rank_order *order, struct error *error)
+int rank_processes_begin(struct rank_processes *all, const struct rank_order *order,
+                         struct error *error)
 {
     if (all->is_of_step)
         return listen_for_ranks(all, error);
-    rank_logs_follow(all->settings, run, order, all->tees);
-    all->has_begun =
-        runner_setup(all->runner, run, strlen(run)) && runner_give(all->runner, order, 1);
+    rank_logs_follow(all->settings, order, all->tees);
+    all->has_begun = runner_give(all->runner, order, 1);
     return all->has_begun
                ? ONWARD_OK
                : error_set(error, ONWARD_ERR_IO, "the runner of rank %u is gone", order->name.id);

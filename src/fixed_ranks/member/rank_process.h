@@ -39,8 +39,8 @@ struct rank_processes {
 int rank_processes_open(struct rank_processes *all, const struct rank_settings *settings,
                         struct error *error);
 struct rank_process *rank_processes_add(struct rank_processes *all, int32_t rank);
-int rank_processes_begin(struct rank_processes *all, const char *run,
-                         const struct rank_order *order, struct error *error);
+int rank_processes_begin(struct rank_processes *all, const struct rank_order *order,
+                         struct error *error);
 /* Waits at most limit_ns, and with wants_message only until a heeded rank speaks. Then shows new
  * output, and notes connections and ends. */
 void rank_processes_wait(struct rank_processes *all, int64_t limit_ns, bool wants_message);

@@ -64,11 +64,6 @@ static bool send_message(struct runner *runner, uint32_t kind, uint32_t count, c
     return sent == (ssize_t)(sizeof head + size);
 }
 
-bool runner_setup(struct runner *runner, const void *bytes, size_t size)
-{
-    return send_message(runner, RUNNER_SETUP, 0, bytes, size);
-}
-
 bool runner_give(struct runner *runner, const void *orders, uint32_t count)
 {
     return send_message(runner, RUNNER_ORDERS, count, orders, count * runner->settings.order_bytes);

@@ -21,6 +21,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "base/texts.h"
 
 enum {
     RUNNER_MAX_ORDERS = 1024, /* the most unfinished orders */
@@ -82,19 +83,17 @@ struct runner_settings {
     double timeout_s; /* 0: none */
     double grace_s;
     double background_s; /* how long to wait for background processes; 0: to their end */
-    void *context;       /* the callbacks get the runner's forked copy */
-    /* Both callbacks run in the runner. `setup` receives the bytes of runner_setup, and `prepare`
-     * turns an order into a command. If `prepare` fails, the order ends with status 126 and the
-     * error's text on standard error. */
-    void (*setup)(void *context, const void *bytes, size_t size);
+    void *context;       /* `prepare` gets the runner's forked copy */
+    /* Runs in the runner, and turns an order into a command. If it fails, the order ends with
+     * status 126 and the error's text on standard error. */
     int (*prepare)(void *context, const void *order, struct runner_launch *launch,
                    struct error *error);
 };
 
-/* Returns this process's environment without the worker's private variables, followed by the
- * own_count NAME=VALUE strings of `own`. The caller keeps those strings, may change their values
- * later, and must free() the array. Returns NULL if memory runs out. */
-char **runner_environment(char *const *own, size_t own_count);
+/* Returns this process's environment without the worker's private variables. */
+struct texts runner_environment(void);
+/* Takes NAME=VALUE in place of all variables of that name. A bare NAME removes them. */
+void runner_put_variable(struct texts *environment, const char *text);
 
 struct runner;
 
@@ -103,8 +102,7 @@ int runner_start(const struct runner_settings *settings, struct runner **runner,
                  struct error *error);
 /* Readable when a result has come or the runner is gone. */
 int runner_fd(const struct runner *runner);
-/* The next four functions return false if the runner's socket is full or the runner is gone. */
-bool runner_setup(struct runner *runner, const void *bytes, size_t size);
+/* The next three functions return false if the runner's socket is full or the runner is gone. */
 /* Queues at most RUNNER_ORDERS_AT_ONCE orders. At most RUNNER_MAX_ORDERS may be unfinished. */
 bool runner_give(struct runner *runner, const void *orders, uint32_t count);
 /* Cancels the queued orders. Each gets a result with `ended` set. */

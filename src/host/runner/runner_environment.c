@@ -18,48 +18,37 @@ static bool is_handed_on(const char *variable)
     return begins_with_any(variable, marks) || !begins_with_any(variable, ours);
 }
 
-/* Whether one of our variables overrides this inherited one. getenv() would find only the first. */
-static bool is_replaced(const char *variable, char *const *own, size_t own_count)
+void runner_put_variable(struct texts *environment, const char *text)
 {
-    size_t length = strcspn(variable, "=") + 1;
-    for (size_t i = 0; i < own_count; i++)
-        if (strncmp(variable, own[i], length) == 0)
-            return true;
-    return false;
+    size_t length = strcspn(text, "=");
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < environment->count; i++)
+        if (strncmp(environment->at[i], text, length) != 0 || environment->at[i][length] != '=')
+            environment->at[kept++] = environment->at[i];
+        else
+            free(environment->at[i]);
+    environment->count = kept;
+    if (environment->at)
+        environment->at[kept] = NULL;
+    if (text[length])
+        texts_add(environment, "%s", text);
 }
 
-/* Restores the user's MPI variables, because mpirun overwrites some of them. The launcher passes
- * the originals in a single variable, one per line. */
-static size_t add_users(char *lines, char **environment)
+/* The user's MPI variables are restored, because mpirun overwrites some of them. The launcher
+ * passes the originals in a single variable, one per line. */
+struct texts runner_environment(void)
 {
-    size_t count = 0;
-    for (char *line; (line = strsep(&lines, "\n")) != NULL;)
-        if (*line)
-            environment[count++] = line;
-    return count;
-}
-
-char **runner_environment(char *const *own, size_t own_count)
-{
-    const char *users = getenv("ONWARD_MPI_VARIABLES");
-    size_t count = 0, kept = 0, lines = 1;
-    for (const char *byte = users ? users : ""; *byte; byte++)
-        lines += *byte == '\n';
-    while (environ[count])
-        count++;
-    size_t most = count + own_count + lines + 1;
-    char **environment = malloc(most * sizeof *environment + strlen(users ? users : "") + 1);
-    if (!environment)
-        return NULL;
-    for (size_t i = 0; i < count; i++) {
-        char *pair = own_mpi_leave(environ[i]);
-        if (pair && is_handed_on(pair) && !is_replaced(pair, own, own_count))
-            environment[kept++] = pair;
+    struct texts environment = {.at = NULL};
+    for (char **each = environ; *each; each++) {
+        const char *pair = own_mpi_leave(*each);
+        if (pair && is_handed_on(pair))
+            runner_put_variable(&environment, pair);
     }
-    /* The text is stored after the pointers, so that one free() is enough. */
-    kept += add_users(strcpy((char *)(environment + most), users ? users : ""), environment + kept);
-    for (size_t i = 0; i < own_count; i++)
-        environment[kept++] = own[i];
-    environment[kept] = NULL;
+    for (const char *line = getenv("ONWARD_MPI_VARIABLES"); line && *line;) {
+        int length = (int)strcspn(line, "\n");
+        if (length > 0)
+            texts_add(&environment, "%.*s", length, line);
+        line += length + (line[length] == '\n');
+    }
     return environment;
 }

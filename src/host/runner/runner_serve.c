@@ -105,18 +105,12 @@ static void take_message(struct runner_serving *serving, size_t size)
     struct runner_head head;
     memcpy(&head, serving->message, sizeof head);
     size -= sizeof head;
-    switch (head.kind) {
-    case RUNNER_SETUP:
-        settings->setup(settings->context, bytes, size);
-        break;
-    case RUNNER_ORDERS:
-        if (head.count <= size / settings->order_bytes)
-            take_orders(serving, bytes, head.count);
-        break;
-    default:
+    if (head.kind != RUNNER_ORDERS) {
         drop_orders(serving);
         serving->ends |= head.kind != RUNNER_DROP;
         serving->stops |= head.kind == RUNNER_STOP;
+    } else if (head.count <= size / settings->order_bytes) {
+        take_orders(serving, bytes, head.count);
     }
 }
 

@@ -4,7 +4,7 @@
 
 #include "host/runner/runner.h"
 
-enum runner_message { RUNNER_SETUP = 1, RUNNER_ORDERS, RUNNER_DROP, RUNNER_END_ALL, RUNNER_STOP };
+enum runner_message { RUNNER_ORDERS = 1, RUNNER_DROP, RUNNER_END_ALL, RUNNER_STOP };
 
 /* The header of each message to the runner. */
 struct runner_head {

@@ -149,6 +149,8 @@ const struct task_kind *task_kind_of(const struct task_record *record);
 /* Returns an option's value from the arguments of a task whose member starts commands. The result
  * is "" for an option without a value, and NULL for an absent option. */
 const char *task_record_option(const struct task_record *record, const char *name);
+/* Returns that value as a number from 0 to INT32_MAX, or else `otherwise`. */
+double task_record_number(const struct task_record *record, const char *name, double otherwise);
 
 /* USER,...: the names or numbers of the colleagues whose tasks and requests onward acts on. */
 #define RUNDIR_TRUST_VARIABLE "ONWARD_TRUST"

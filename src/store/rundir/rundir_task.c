@@ -216,6 +216,13 @@ const char *task_record_option(const struct task_record *record, const char *nam
     return NULL;
 }
 
+double task_record_number(const struct task_record *record, const char *name, double otherwise)
+{
+    const char *text = task_record_option(record, name);
+    double number = text ? strtod(text, NULL) : otherwise;
+    return number >= 0 && number <= INT32_MAX ? number : otherwise;
+}
+
 bool task_record_has_fixed_ranks(const struct task_record *record)
 {
     return record->recovery && !strcmp(record->recovery, "world");

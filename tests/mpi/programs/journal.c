@@ -26,15 +26,6 @@ static void mark(void *settled, const struct journal_record *record)
         ((bool *)settled)[record->subtask] = true;
 }
 
-static int add(struct journal *journal, const struct journal_record *record, struct error *error)
-{
-    int code = journal_add(journal, record);
-    if (code != ONWARD_ERR_LIMIT)
-        return code;
-    code = journal_flush(journal, error);
-    return code == ONWARD_OK ? journal_add(journal, record) : code;
-}
-
 static int fill(const char *path, uint32_t count, uint32_t done, struct error *error)
 {
     struct journal *journal = NULL;
@@ -47,7 +38,7 @@ static int fill(const char *path, uint32_t count, uint32_t done, struct error *e
     for (uint32_t i = 0; i < done && code == ONWARD_OK; i++) {
         struct journal_record record = {.kind = JOURNAL_DONE, .subtask = i, .attempt = 1};
         if (!settled[i])
-            code = add(journal, &record, error);
+            code = journal_add(journal, &record, error);
     }
     if (code == ONWARD_OK)
         code = journal_flush(journal, error);

@@ -2,18 +2,16 @@
 #include "apps/farm/commands/commands.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "store/io/file.h"
 
 enum {
     HEAD_BYTES = 29, /* the length of the first line */
-    BUFFER_BYTES = 1 << 18,
+    BUFFER_BYTES = 1 << 16,
     EVERY = 64, /* the index has one offset for so many subtasks */
     PER_DIRECTORY = 1000
 };
@@ -92,167 +90,121 @@ void commands_discard(struct commands_writer *writer)
     free(writer);
 }
 
-/* Copies one file to another. With `compare`, only sets *same to whether their bytes match. */
-static int copy_all(int from, int to, bool compare, bool *same, const char *path,
-                    struct error *error)
+int commands_copy(FILE *from, uint64_t *size, FILE *to, const char *path, struct error *error)
 {
-    char *bytes = malloc(2 * (size_t)BUFFER_BYTES);
-    ssize_t got = 1;
-    uint64_t offset = 0;
-    int code = bytes ? ONWARD_OK : error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", path);
-    *same = true;
-    while (code == ONWARD_OK && *same &&
-           (got = pread(from, bytes, BUFFER_BYTES, (off_t)offset)) > 0) {
-        if (compare)
-            *same = pread(to, bytes + BUFFER_BYTES, (size_t)got, (off_t)offset) == got &&
-                    memcmp(bytes, bytes + BUFFER_BYTES, (size_t)got) == 0;
-        else
-            code = file_write_at(to, bytes, (size_t)got, offset, path, error);
-        offset += (uint64_t)got;
+    static char bytes[BUFFER_BYTES];
+    for (size_t got = 1; *size > 0 && got > 0; *size -= got) {
+        got = fread(bytes, 1, *size < sizeof bytes ? *size : sizeof bytes, from);
+        if (ferror(from) || fwrite(bytes, 1, got, to) != got)
+            return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
     }
-    if (got < 0)
-        code = fail_write(error);
-    free(bytes);
-    return code;
+    return ONWARD_OK;
 }
 
-static int compare_with(int fd, const char *path, struct error *error)
+static int compare_with(FILE *ours, const char *path, struct error *error)
 {
-    struct stat ours, theirs;
-    int there;
-    bool same = false;
-    int code = file_open(path, &there, error);
-    if (code != ONWARD_OK)
-        return code;
-    if (fstat(fd, &ours) == 0 && fstat(there, &theirs) == 0 && ours.st_size == theirs.st_size)
-        code = copy_all(fd, there, true, &same, path, error);
-    close(there);
-    if (code == ONWARD_OK && !same)
-        code = error_set(error, ONWARD_ERR_OTHER_TASK,
+    int byte, their_byte;
+    FILE *theirs = fopen(path, "re");
+    if (!theirs)
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
+    do {
+        byte = getc(ours);
+        their_byte = getc(theirs);
+    } while (byte == their_byte && byte != EOF);
+    fclose(theirs);
+    if (ferror(ours))
+        return fail_write(error);
+    if (byte != their_byte)
+        return error_set(error, ONWARD_ERR_OTHER_TASK,
                          "%s: this task has other commands: expected another --task, or "
                          "`onward resume' to go on with those",
                          path);
-    return code;
+    return ONWARD_OK;
 }
 
 int commands_publish(struct commands_writer *writer, const char *path, struct error *error)
 {
-    char temporary[4096];
-    int fd;
-    bool same;
+    struct file_stream stream;
+    uint64_t all = UINT64_MAX;
     if (fseek(writer->file, 0, SEEK_SET) != 0 ||
         fprintf(writer->file, head_format, writer->count) != HEAD_BYTES ||
-        fflush(writer->file) != 0 || ferror(writer->file))
+        fseek(writer->file, 0, SEEK_SET) != 0 || ferror(writer->file))
         return fail_write(error);
-    int from = fileno(writer->file);
     if (access(path, F_OK) == 0)
-        return compare_with(from, path, error);
-    int code = file_temporary(path, temporary, sizeof temporary, &fd, error);
+        return compare_with(writer->file, path, error);
+    int code = file_stream_open(&stream, path, error);
     if (code != ONWARD_OK)
         return code;
-    code = copy_all(from, fd, false, &same, path, error);
-    return file_finish(code, fd, temporary, path, NULL, error);
+    code = commands_copy(writer->file, &all, stream.file, path, error);
+    return file_stream_finish(code, &stream, error);
 }
 
 struct commands {
-    int fd;
+    FILE *file;
     uint32_t count;
-    uint64_t size;
-    uint64_t *index; /* the offset of every EVERYth command, or NULL */
-    char *buffer;    /* holds `bytes` bytes of the file from offset `at` */
-    uint64_t at;
-    size_t bytes;
-    uint32_t next;        /* the subtask after the last one found */
-    uint64_t next_offset; /* the offset of subtask `next` */
+    off_t *index;  /* the offset of every EVERYth command, or NULL */
+    uint32_t next; /* the subtask at the file's position; `count` if there is none */
+    char *line;    /* for getdelim */
+    size_t line_room;
     char path[4096];
 };
 
-/* Gives the buffered bytes from offset on, and reads more if needed. *count is 0 at the end of the
- * file. */
-static int look_at(struct commands *commands, uint64_t offset, const char **bytes, size_t *count,
-                   struct error *error)
+/* Moves behind the command at the file's position, and sets *length to that of the command. */
+static int skip_one(struct commands *commands, uint32_t *length, struct error *error)
 {
-    if (offset < commands->at || offset >= commands->at + commands->bytes) {
-        ssize_t got = pread(commands->fd, commands->buffer, BUFFER_BYTES, (off_t)offset);
-        if (got < 0)
-            return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", commands->path);
-        commands->at = offset;
-        commands->bytes = (size_t)got;
-    }
-    *bytes = commands->buffer + (offset - commands->at);
-    *count = commands->at + commands->bytes - offset;
+    clearerr(commands->file);
+    ssize_t got = getdelim(&commands->line, &commands->line_room, '\0', commands->file);
+    if (ferror(commands->file))
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", commands->path);
+    if (got <= 0 || got > COMMANDS_MAX_BYTES || commands->line[got - 1] != '\0')
+        return error_set(error, ONWARD_ERR_CORRUPT, "%s: expected %u commands that end in NUL",
+                         commands->path, commands->count);
+    *length = (uint32_t)got - 1;
     return ONWARD_OK;
-}
-
-/* Sets *behind to the offset of the command after the one at `offset`. */
-static int skip_one(struct commands *commands, uint64_t offset, uint64_t *behind,
-                    struct error *error)
-{
-    for (uint64_t from = offset;;) {
-        const char *bytes = NULL;
-        size_t count = 0;
-        int code = look_at(commands, from, &bytes, &count, error);
-        if (code != ONWARD_OK)
-            return code;
-        if (count == 0 || from - offset > COMMANDS_MAX_BYTES)
-            return error_set(error, ONWARD_ERR_CORRUPT, "%s: expected %u commands that end in NUL",
-                             commands->path, commands->count);
-        const char *end = memchr(bytes, '\0', count);
-        if (end) {
-            *behind = from + (uint64_t)(end - bytes) + 1;
-            return ONWARD_OK;
-        }
-        from += count;
-    }
 }
 
 static int build_index(struct commands *commands, struct error *error)
 {
-    uint64_t offset = HEAD_BYTES;
     commands->index = malloc((commands->count / EVERY + 1) * sizeof *commands->index);
     if (!commands->index)
         return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", commands->path);
-    for (uint32_t i = 0; i < commands->count; i++) {
-        if (i % EVERY == 0)
-            commands->index[i / EVERY] = offset;
-        int code = skip_one(commands, offset, &offset, error);
+    for (uint32_t length; commands->next < commands->count; commands->next++) {
+        if (commands->next % EVERY == 0)
+            commands->index[commands->next / EVERY] = ftello(commands->file);
+        int code = skip_one(commands, &length, error);
         if (code != ONWARD_OK)
             return code;
     }
-    return offset == commands->size ? ONWARD_OK
-                                    : error_set(error, ONWARD_ERR_CORRUPT,
-                                                "%s: more than the %u commands of its first line",
-                                                commands->path, commands->count);
+    if (getc(commands->file) != EOF)
+        return error_set(error, ONWARD_ERR_CORRUPT,
+                         "%s: more than the %u commands of its first line", commands->path,
+                         commands->count);
+    return ONWARD_OK;
 }
 
 static int read_head(struct commands *commands, struct error *error)
 {
     char head[HEAD_BYTES + 1] = "", expected[HEAD_BYTES + 1];
-    struct stat status;
-    if (fstat(commands->fd, &status) != 0 ||
-        pread(commands->fd, head, HEAD_BYTES, 0) != HEAD_BYTES ||
+    if (fread(head, 1, HEAD_BYTES, commands->file) != HEAD_BYTES ||
         sscanf(head, "onward-commands 1 %10u", &commands->count) != 1 ||
         snprintf(expected, sizeof expected, head_format, commands->count) != HEAD_BYTES ||
         strcmp(head, expected) != 0)
         return error_set(error, ONWARD_ERR_CORRUPT, "%s: expected the commands of a farm",
                          commands->path);
-    commands->size = (uint64_t)status.st_size;
-    commands->next_offset = HEAD_BYTES;
     return ONWARD_OK;
 }
 
-int commands_open(const char *path, bool with_index, struct commands **result, struct error *error)
+int commands_open(const char *run, const char *name, bool with_index, struct commands **result,
+                  struct error *error)
 {
     struct commands *commands = calloc(1, sizeof *commands);
     *result = NULL;
-    if (!commands || !(commands->buffer = malloc(BUFFER_BYTES))) {
-        free(commands);
-        return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", path);
-    }
-    snprintf(commands->path, sizeof commands->path, "%s", path);
-    int code = file_open(path, &commands->fd, error);
-    if (code != ONWARD_OK)
-        commands->fd = -1;
+    if (!commands)
+        return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", name);
+    int code = file_join(commands->path, sizeof commands->path, run, name, error);
+    if (code == ONWARD_OK && !(commands->file = fopen(commands->path, "re")))
+        code = error_set_errno(error, errno == ENOENT ? ONWARD_ERR_NOT_FOUND : ONWARD_ERR_IO, errno,
+                               "%s", commands->path);
     if (code == ONWARD_OK)
         code = read_head(commands, error);
     if (code == ONWARD_OK && with_index)
@@ -268,10 +220,10 @@ void commands_close(struct commands *commands)
 {
     if (!commands)
         return;
-    if (commands->fd >= 0)
-        close(commands->fd);
+    if (commands->file)
+        fclose(commands->file);
     free(commands->index);
-    free(commands->buffer);
+    free(commands->line);
     free(commands);
 }
 
@@ -290,23 +242,22 @@ int commands_find(struct commands *commands, uint32_t subtask, uint64_t *offset,
     uint32_t at = commands->next;
     if (subtask < at || subtask - at >= EVERY) { /* too far to scan from the last lookup */
         at = subtask / EVERY * EVERY;
-        commands->next_offset = commands->index[subtask / EVERY];
+        if (fseeko(commands->file, commands->index[subtask / EVERY], SEEK_SET) != 0)
+            code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", commands->path);
     }
-    for (*offset = commands->next_offset; at < subtask && code == ONWARD_OK; at++)
-        code = skip_one(commands, *offset, offset, error);
-    if (code == ONWARD_OK)
-        code = skip_one(commands, *offset, &commands->next_offset, error);
-    commands->next = code == ONWARD_OK ? subtask + 1 : 0;
-    if (code != ONWARD_OK)
-        commands->next_offset = HEAD_BYTES;
-    *length = (uint32_t)(commands->next_offset - *offset - 1);
+    for (; at <= subtask && code == ONWARD_OK; at++) {
+        *offset = (uint64_t)ftello(commands->file);
+        code = skip_one(commands, length, error);
+    }
+    commands->next = code == ONWARD_OK ? at : commands->count;
     return code;
 }
 
 int commands_read(const struct commands *commands, uint64_t offset, uint32_t length, char *text,
                   struct error *error)
 {
-    int code = file_read_at(commands->fd, text, (size_t)length + 1, offset, commands->path, error);
+    int code = file_read_at(fileno(commands->file), text, (size_t)length + 1, offset,
+                            commands->path, error);
     if (code == ONWARD_OK && (text[length] != '\0' || strlen(text) != length))
         code = error_set(error, ONWARD_ERR_CORRUPT, "%s: no command of %u bytes at %llu",
                          commands->path, length, (unsigned long long)offset);

@@ -39,11 +39,14 @@ void commands_discard(struct commands_writer *writer); /* NULL is allowed */
  * and T is N / 1000. KIND is out or err. */
 void commands_output_path(const char *run, uint32_t subtask, const char *kind, char *path,
                           size_t path_bytes);
+/* Copies *size bytes, or up to the end of `from`, and leaves in *size how many were not there.
+ * `path` is for the message. */
+int commands_copy(FILE *from, uint64_t *size, FILE *to, const char *path, struct error *error);
 
 struct commands;
 /* commands_find and commands_text need with_index. The index costs one pass over the file, and 8
  * bytes per 64 commands. */
-int commands_open(const char *path, bool with_index, struct commands **commands,
+int commands_open(const char *run, const char *name, bool with_index, struct commands **commands,
                   struct error *error);
 void commands_close(struct commands *commands); /* NULL is allowed */
 uint32_t commands_count(const struct commands *commands);

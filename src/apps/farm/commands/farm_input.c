@@ -9,7 +9,7 @@
 
 #include "apps/farm/commands/farm_reader.h"
 #include "apps/farm/commands/farm_template.h"
-#include "base/grow.h"
+#include "base/texts.h"
 
 enum { MAX_GROUPS = 64 };
 
@@ -17,30 +17,18 @@ enum { MAX_GROUPS = 64 };
 struct group {
     char *const *values;
     uint32_t count, at;
-    uint32_t length; /* the positions to visit; exceeds `count` if the group wraps around */
-    bool is_linked;  /* the group advances together with the previous group */
-    char **lines;    /* owns the values if they come from a file; otherwise NULL */
-    uint32_t line_count;
+    uint32_t length;    /* the positions to visit; exceeds `count` if the group wraps around */
+    bool is_linked;     /* the group advances together with the previous group */
+    struct texts lines; /* owns the values if they come from a file */
 };
 
 /* ---- commands ----
  * Turns rows of values into commands, using a template. A row is taken apart into columns first
  * (--colsep), then rows are gathered until there are enough for one command (--max-args). */
 
-struct farm_rows;
-
-void farm_rows_destroy(struct farm_rows *rows); /* NULL is allowed */
-
 /* GATHERED_BYTES limits the values of one command. The limit leaves room for the values to appear
  * twice and to be quoted. */
 enum { WHERE_BYTES = 300, GATHERED_BYTES = 30000 };
-
-/* Copies of values, stored in one buffer with a NUL after each. */
-struct kept {
-    struct farm_text text;
-    const char **values;
-    uint32_t count;
-};
 
 struct farm_rows {
     const struct farm_input *input;
@@ -48,42 +36,16 @@ struct farm_rows {
     struct farm_template *template;
     bool has_header, has_pattern;
     regex_t pattern;
-    struct kept columns, gathered;
+    struct texts columns, gathered;
+    size_t gathered_bytes; /* of the values, with a blank behind each */
     uint32_t gathered_rows;
     char where[WHERE_BYTES]; /* the position of the first gathered row */
     struct farm_text command;
 };
 
-static int keep(struct kept *kept, const char *value, size_t length, struct error *error)
+static int fail_memory(struct error *error)
 {
-    const char **grown = grow_by_one(kept->values, kept->count, sizeof *grown);
-    if (!grown)
-        return error_set(error, ONWARD_ERR_MEMORY, "values of a command: out of memory");
-    kept->values = grown;
-    kept->count++;
-    int code = farm_text_add(&kept->text, value, length, error);
-    return code == ONWARD_OK ? farm_text_add(&kept->text, "", 1, error) : code;
-}
-
-/* Rebuilds the pointers, because the buffer may have moved since the values were added. */
-static const char *const *kept_values(struct kept *kept)
-{
-    const char *next = kept->text.bytes;
-    for (uint32_t i = 0; i < kept->count; i++, next += strlen(next) + 1)
-        kept->values[i] = next;
-    return kept->values;
-}
-
-static void empty(struct kept *kept)
-{
-    kept->count = 0;
-    kept->text.length = 0;
-}
-
-static void clear(struct kept *kept)
-{
-    farm_text_clear(&kept->text);
-    free(kept->values);
+    return error_set(error, ONWARD_ERR_MEMORY, "values of a command: out of memory");
 }
 
 /* Replaces \t with a tab first, because regcomp(3) does not know that escape. */
@@ -115,37 +77,14 @@ static int make_template(struct farm_rows *rows, const char *const *names, uint3
                            : ONWARD_OK;
 }
 
-static int farm_rows_begin(const struct farm_input *input, struct commands_writer *writer,
-                           struct farm_rows **begun, struct error *error)
+static void clear_rows(struct farm_rows *rows)
 {
-    struct farm_rows *rows = calloc(1, sizeof *rows);
-    *begun = NULL;
-    if (!rows)
-        return error_set(error, ONWARD_ERR_MEMORY, "commands: out of memory");
-    rows->input = input;
-    rows->writer = writer;
-    rows->has_header = input->header;
-    int code = input->column_pattern ? compile(rows, input->column_pattern, error) : ONWARD_OK;
-    if (code == ONWARD_OK && !rows->has_header)
-        code = make_template(rows, NULL, 0, error);
-    if (code == ONWARD_OK)
-        *begun = rows;
-    else
-        farm_rows_destroy(rows);
-    return code;
-}
-
-void farm_rows_destroy(struct farm_rows *rows)
-{
-    if (!rows)
-        return;
     if (rows->has_pattern)
         regfree(&rows->pattern);
     farm_template_destroy(rows->template);
-    clear(&rows->columns);
-    clear(&rows->gathered);
+    texts_clear(&rows->columns);
+    texts_clear(&rows->gathered);
     farm_text_clear(&rows->command);
-    free(rows);
 }
 
 static int write_command(struct commands_writer *writer, const struct farm_text *command,
@@ -156,26 +95,13 @@ static int write_command(struct commands_writer *writer, const struct farm_text 
     return code == ONWARD_OK ? code : error_set(error, code, "%s: %s", where, inner.text);
 }
 
-/* Joins the values with blanks. The result is the tag, and without a template also the command. */
-static int join(struct farm_text *text, const char *const *values, uint32_t count,
-                struct error *error)
-{
-    int code = ONWARD_OK;
-    text->length = 0;
-    for (uint32_t i = 0; i < count && code == ONWARD_OK; i++) {
-        if (i > 0)
-            code = farm_text_add(text, " ", 1, error);
-        if (code == ONWARD_OK)
-            code = farm_text_add(text, values[i], strlen(values[i]), error);
-    }
-    return code;
-}
-
+/* The values with blanks between are the tag, and without a template also the command. */
 static int make_command(struct farm_rows *rows, const char *const *values, uint32_t count,
                         const char *where, struct error *error)
 {
     struct farm_text *command = &rows->command;
-    int code = join(command, values, count, error);
+    farm_text_join(command, values, count);
+    int code = command->lacks_memory ? fail_memory(error) : ONWARD_OK;
     if (code == ONWARD_OK && rows->input->tags)
         code = write_command(rows->input->tags, command, where, error);
     if (code == ONWARD_OK && rows->template) {
@@ -193,9 +119,10 @@ static int make_command(struct farm_rows *rows, const char *const *values, uint3
 
 static int flush(struct farm_rows *rows, struct error *error)
 {
-    int code =
-        make_command(rows, kept_values(&rows->gathered), rows->gathered.count, rows->where, error);
-    empty(&rows->gathered);
+    int code = make_command(rows, (const char *const *)rows->gathered.at, rows->gathered.count,
+                            rows->where, error);
+    texts_clear(&rows->gathered);
+    rows->gathered_bytes = 0;
     rows->gathered_rows = 0;
     return code;
 }
@@ -205,7 +132,7 @@ static int gather(struct farm_rows *rows, const char *const *values, uint32_t co
                   const char *where, struct error *error)
 {
     int code = ONWARD_OK;
-    size_t bytes = rows->gathered.text.length;
+    size_t bytes = rows->gathered_bytes;
     for (uint32_t i = 0; i < count; i++)
         bytes += strlen(values[i]);
     if (rows->input->repeats_words && rows->template)
@@ -214,35 +141,36 @@ static int gather(struct farm_rows *rows, const char *const *values, uint32_t co
         code = flush(rows, error);
     if (rows->gathered.count == 0)
         snprintf(rows->where, sizeof rows->where, "%s", where);
-    for (uint32_t i = 0; i < count && code == ONWARD_OK; i++)
-        code = keep(&rows->gathered, values[i], strlen(values[i]), error);
+    for (uint32_t i = 0; i < count; i++) {
+        texts_add(&rows->gathered, "%s", values[i]);
+        rows->gathered_bytes += strlen(values[i]) + 1;
+    }
+    if (rows->gathered.lacks_memory)
+        return fail_memory(error);
     if (code == ONWARD_OK && ++rows->gathered_rows == rows->input->max_values)
         code = flush(rows, error);
     return code;
 }
 
 /* Blanks around a column are not part of it. */
-static int keep_column(struct farm_rows *rows, const char *value, size_t length,
-                       struct error *error)
+static void keep_column(struct farm_rows *rows, const char *value, size_t length)
 {
     for (; length > 0 && isblank((unsigned char)*value); value++)
         length--;
     while (length > 0 && isblank((unsigned char)value[length - 1]))
         length--;
-    return keep(&rows->columns, value, length, error);
+    texts_add(&rows->columns, "%.*s", (int)length, value);
 }
 
-static int split(struct farm_rows *rows, const char *value, struct error *error)
+static void split(struct farm_rows *rows, const char *value)
 {
     regmatch_t match;
-    int code = ONWARD_OK, flags = 0;
-    while (code == ONWARD_OK && regexec(&rows->pattern, value, 1, &match, flags) == 0 &&
-           match.rm_eo > 0) {
-        code = keep_column(rows, value, (size_t)match.rm_so, error);
+    for (int flags = 0; regexec(&rows->pattern, value, 1, &match, flags) == 0 && match.rm_eo > 0;
+         flags = REG_NOTBOL) {
+        keep_column(rows, value, (size_t)match.rm_so);
         value += match.rm_eo;
-        flags = REG_NOTBOL;
     }
-    return code == ONWARD_OK ? keep_column(rows, value, strlen(value), error) : code;
+    keep_column(rows, value, strlen(value));
 }
 
 /* Adds a row; `where` is its position, for error messages. If the input has a header, the first row
@@ -250,28 +178,21 @@ static int split(struct farm_rows *rows, const char *value, struct error *error)
 static int farm_rows_add(struct farm_rows *rows, const char *const *values, uint32_t count,
                          const char *where, struct error *error)
 {
-    int code = ONWARD_OK;
     if (rows->has_pattern) {
-        empty(&rows->columns);
-        for (uint32_t i = 0; i < count && code == ONWARD_OK; i++)
-            code = split(rows, values[i], error);
-        values = kept_values(&rows->columns);
+        texts_clear(&rows->columns);
+        for (uint32_t i = 0; i < count; i++)
+            split(rows, values[i]);
+        values = (const char *const *)rows->columns.at;
         count = rows->columns.count;
     }
-    if (code != ONWARD_OK)
-        return code;
+    if (rows->columns.lacks_memory)
+        return fail_memory(error);
     if (rows->has_header) {
         rows->has_header = false;
         return make_template(rows, values, count, error);
     }
     return rows->input->max_values > 0 ? gather(rows, values, count, where, error)
                                        : make_command(rows, values, count, where, error);
-}
-
-/* Call after the last row: makes a command of the values that are left over. */
-static int farm_rows_end(struct farm_rows *rows, struct error *error)
-{
-    return rows->gathered.count > 0 ? flush(rows, error) : ONWARD_OK;
 }
 
 /* ---- inputs ---- */
@@ -302,21 +223,6 @@ static int read_file(const struct farm_input *input, struct farm_rows *rows, str
     return code;
 }
 
-static int add_line(struct group *group, const char *line, struct error *error)
-{
-    char **lines = grow_by_one(group->lines, group->line_count, sizeof *lines);
-    if (!lines)
-        return error_set(error, ONWARD_ERR_MEMORY, "values: out of memory");
-    group->lines = lines;
-    group->values = lines;
-    char *copy = strdup(line);
-    if (!copy)
-        return error_set(error, ONWARD_ERR_MEMORY, "values: out of memory");
-    group->lines[group->line_count++] = copy;
-    group->count = group->line_count;
-    return ONWARD_OK;
-}
-
 static bool has_pairs(const struct farm_input *input)
 {
     bool of_files, is_linked;
@@ -338,13 +244,15 @@ static int load_file(struct group *group, const char *path, const struct farm_in
     while (code == ONWARD_OK && found) {
         code = farm_reader_next(reader, 0, &found, error);
         while (code == ONWARD_OK && found && keeps_empty &&
-               group->count + 1 < farm_reader_line(reader))
-            code = add_line(group, "", error);
+               group->lines.count + 1 < farm_reader_line(reader) && !group->lines.lacks_memory)
+            texts_add(&group->lines, "%s", "");
         if (code == ONWARD_OK && found)
-            code = add_line(group, farm_reader_values(reader, &count)[0], error);
+            texts_add(&group->lines, "%s", farm_reader_values(reader, &count)[0]);
     }
     farm_reader_close(reader);
-    return code;
+    group->values = group->lines.at;
+    group->count = group->lines.count;
+    return group->lines.lacks_memory ? fail_memory(error) : code;
 }
 
 static int add_group(struct group *groups, uint32_t *count, const struct group *group,
@@ -467,29 +375,27 @@ static int read_groups(const struct farm_input *input, struct farm_rows *rows, s
         code = error_set(error, ONWARD_ERR_INPUT, "::: expected values behind it");
     if (code == ONWARD_OK)
         code = combine(input, groups, count, rows, error);
-    for (uint32_t i = 0; i < count; i++) {
-        for (uint32_t k = 0; k < groups[i].line_count; k++)
-            free(groups[i].lines[k]);
-        free(groups[i].lines);
-    }
+    for (uint32_t i = 0; i < count; i++)
+        texts_clear(&groups[i].lines);
     return code;
 }
 
 int farm_input_read(const struct farm_input *input, struct commands_writer *writer,
                     struct error *error)
 {
-    struct farm_rows *rows;
-    int code = farm_rows_begin(input, writer, &rows, error);
-    if (code != ONWARD_OK)
-        return code;
-    code = input->file ? read_file(input, rows, error) : read_groups(input, rows, error);
+    struct farm_rows rows = {.input = input, .writer = writer, .has_header = input->header};
+    int code = input->column_pattern ? compile(&rows, input->column_pattern, error) : ONWARD_OK;
+    if (code == ONWARD_OK && !rows.has_header)
+        code = make_template(&rows, NULL, 0, error);
     if (code == ONWARD_OK)
-        code = farm_rows_end(rows, error);
+        code = input->file ? read_file(input, &rows, error) : read_groups(input, &rows, error);
+    if (code == ONWARD_OK && rows.gathered.count > 0) /* the values that are left over */
+        code = flush(&rows, error);
     if (code == ONWARD_OK && commands_added(writer) == 0)
         code = error_set(error, ONWARD_ERR_INPUT, "%s: no commands, expected at least one",
                          !input->file                ? "values"
                          : !strcmp(input->file, "-") ? "standard input"
                                                      : input->file);
-    farm_rows_destroy(rows);
+    clear_rows(&rows);
     return code;
 }

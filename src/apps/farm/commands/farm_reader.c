@@ -74,7 +74,8 @@ static int add_byte(struct farm_reader *reader, int c, struct error *error)
     char byte = (char)c;
     if (reader->row.length >= max_row_bytes)
         return fail_at(reader, "expected at most 16 MiB in a row", error);
-    return farm_text_add(&reader->row, &byte, 1, error);
+    farm_text_add(&reader->row, &byte, 1);
+    return ONWARD_OK;
 }
 
 static int end_column(struct farm_reader *reader, size_t begin, struct error *error)
@@ -82,7 +83,10 @@ static int end_column(struct farm_reader *reader, size_t begin, struct error *er
     if (reader->count == MAX_COLUMNS)
         return fail_at(reader, "expected at most 4096 columns", error);
     reader->begins[reader->count++] = begin;
-    return farm_text_add(&reader->row, "", 1, error);
+    farm_text_add(&reader->row, "", 1);
+    return reader->row.lacks_memory
+               ? error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", reader->name)
+               : ONWARD_OK;
 }
 
 /* Reads a quoted value whose opening quote is already consumed. A doubled quote stands for one

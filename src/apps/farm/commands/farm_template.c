@@ -225,26 +225,35 @@ struct farm_template {
     uint32_t count;
 };
 
-int farm_text_add(struct farm_text *text, const char *bytes, size_t length, struct error *error)
+void farm_text_add(struct farm_text *text, const char *bytes, size_t length)
 {
     if (text->length + length + 1 > text->room) {
         size_t room = 2 * (text->length + length) + 256;
         char *grown = realloc(text->bytes, room);
+        text->lacks_memory |= !grown;
         if (!grown)
-            return error_set(error, ONWARD_ERR_MEMORY, "a command: out of memory");
+            return;
         text->bytes = grown;
         text->room = room;
     }
     memcpy(text->bytes + text->length, bytes, length);
     text->length += length;
     text->bytes[text->length] = '\0';
-    return ONWARD_OK;
+}
+
+void farm_text_join(struct farm_text *text, const char *const *words, uint32_t count)
+{
+    text->length = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        farm_text_add(text, " ", i > 0);
+        farm_text_add(text, words[i], strlen(words[i]));
+    }
 }
 
 void farm_text_clear(struct farm_text *text)
 {
     free(text->bytes);
-    *text = (struct farm_text){NULL, 0, 0};
+    *text = (struct farm_text){.bytes = NULL};
 }
 
 static void add_literal(struct farm_template *made, const char *text, const char *end)

@@ -20,12 +20,15 @@
 
 struct farm_template;
 
-/* A growable string. */
+/* A growable string. A zeroed struct is an empty one. */
 struct farm_text {
     char *bytes; /* NUL-terminated; NULL until text is added */
     size_t length, room;
+    bool lacks_memory; /* Bytes are missing, which the owner checks once at the end. */
 };
-int farm_text_add(struct farm_text *text, const char *bytes, size_t length, struct error *error);
+void farm_text_add(struct farm_text *text, const char *bytes, size_t length);
+/* Replaces the text by the words, with blanks between. */
+void farm_text_join(struct farm_text *text, const char *const *words, uint32_t count);
 void farm_text_clear(struct farm_text *text);
 
 /* Parses a template. `replaced` is the placeholder to use instead of {}, and `names` are the column

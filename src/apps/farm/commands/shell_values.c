@@ -69,33 +69,36 @@ static const struct form {
              [LAYER_DOCUMENT_AFTER_NAME] = {"$(:)", "", "$`\\"},
              [LAYER_COMMENT] = {"'", "'", "'\n"}};
 
-static int add_text(struct farm_text *to, const char *text, struct error *error)
+static void add_text(struct farm_text *to, const char *text)
 {
-    return farm_text_add(to, text, strlen(text), error);
+    farm_text_add(to, text, strlen(text));
 }
 
 /* The escapes of $'...' are octal, because a shell that lacks this form would end the quotes at \'.
  */
-static int add_escape(struct farm_text *to, enum shell_layer layer, char byte, struct error *error)
+static void add_escape(struct farm_text *to, enum shell_layer layer, char byte)
 {
     if (layer == LAYER_DOLLAR_SINGLE)
-        return add_text(to, byte == '\'' ? "\\047" : "\\134", error);
-    if (byte == '\'' || byte == '\n')
-        return add_text(to, byte == '\'' ? "'\\''" : " ", error);
-    return farm_text_add(to, (const char[]){'\\', byte}, 2, error);
+        add_text(to, byte == '\'' ? "\\047" : "\\134");
+    else if (byte == '\'' || byte == '\n')
+        add_text(to, byte == '\'' ? "'\\''" : " ");
+    else
+        farm_text_add(to, (const char[]){'\\', byte}, 2);
 }
 
-static int add_quoted(struct farm_text *to, enum shell_layer layer, const char *text, size_t length,
-                      struct error *error)
+static void add_quoted(struct farm_text *to, enum shell_layer layer, const char *text,
+                       size_t length)
 {
-    const struct form *form = &forms[layer];
-    if ((layer == LAYER_BARE || layer == LAYER_COMMENT) && shell_is_plain(text, length))
-        return farm_text_add(to, text, length, error);
-    int code = add_text(to, form->before, error);
-    for (size_t i = 0; i < length && code == ONWARD_OK; i++)
-        code = strchr(form->special, text[i]) ? add_escape(to, layer, text[i], error)
-                                              : farm_text_add(to, text + i, 1, error);
-    return code == ONWARD_OK ? add_text(to, form->after, error) : code;
+    static const struct form none = {"", "", ""};
+    bool is_plain = (layer == LAYER_BARE || layer == LAYER_COMMENT) && shell_is_plain(text, length);
+    const struct form *form = is_plain ? &none : &forms[layer];
+    add_text(to, form->before);
+    for (size_t i = 0; i < length; i++)
+        if (strchr(form->special, text[i]))
+            add_escape(to, layer, text[i]);
+        else
+            farm_text_add(to, text + i, 1);
+    add_text(to, form->after);
 }
 
 static int refuse(const struct shell_value *value, const char *where, struct error *error)
@@ -114,22 +117,26 @@ static int refuse(const struct shell_value *value, const char *where, struct err
 static int add_value(struct farm_text *to, const struct shell_value *value, const char *where,
                      struct error *error)
 {
-    struct farm_text inner = {NULL, 0, 0};
+    struct farm_text inner = {.bytes = NULL};
+    int layers = value->layer_count;
     if (value->unsafe_place)
         return refuse(value, where, error);
-    int code = farm_text_add(&inner, value->text, value->length, error);
-    for (int i = value->layer_count - 1; i >= 0 && code == ONWARD_OK; i--) {
-        struct farm_text outer = {NULL, 0, 0};
-        code = inner.length < COMMANDS_MAX_BYTES
-                   ? add_quoted(&outer, value->layers[i], inner.bytes, inner.length, error)
-                   : error_set(error, ONWARD_ERR_INPUT,
-                               "%s: a value of %zu bytes: expected a command of at most %d", where,
-                               inner.length, COMMANDS_MAX_BYTES - 1);
+    farm_text_add(&inner, value->text, value->length);
+    while (layers > 0 && inner.length < COMMANDS_MAX_BYTES && !inner.lacks_memory) {
+        struct farm_text outer = {.bytes = NULL};
+        add_quoted(&outer, value->layers[--layers], inner.bytes, inner.length);
         farm_text_clear(&inner);
         inner = outer;
     }
-    if (code == ONWARD_OK)
-        code = farm_text_add(to, inner.bytes, inner.length, error);
+    int code = ONWARD_OK;
+    if (inner.lacks_memory)
+        to->lacks_memory = true;
+    else if (layers > 0)
+        code = error_set(error, ONWARD_ERR_INPUT,
+                         "%s: a value of %zu bytes: expected a command of at most %d", where,
+                         inner.length, COMMANDS_MAX_BYTES - 1);
+    else
+        farm_text_add(to, inner.bytes, inner.length);
     farm_text_clear(&inner);
     return code;
 }
@@ -137,16 +144,16 @@ static int add_value(struct farm_text *to, const struct shell_value *value, cons
 int shell_command_write(struct shell_command *command, const char *where, struct farm_text *text,
                         struct error *error)
 {
+    int code = ONWARD_OK;
     if (!command->lacks_memory)
         shell_scan(command);
-    int code = command->lacks_memory
-                   ? error_set(error, ONWARD_ERR_MEMORY, "a command: out of memory")
-                   : add_text(text, "", error);
-    for (uint32_t i = 0; i < command->unit_count && code == ONWARD_OK; i++) {
-        shell_unit unit = command->units[i];
-        code = unit >= SHELL_VALUE
-                   ? add_value(text, &command->values[unit - SHELL_VALUE], where, error)
-                   : farm_text_add(text, (const char[]){(char)unit}, 1, error);
-    }
-    return code;
+    add_text(text, "");
+    for (uint32_t i = 0; i < command->unit_count && code == ONWARD_OK; i++)
+        if (command->units[i] >= SHELL_VALUE)
+            code = add_value(text, &command->values[command->units[i] - SHELL_VALUE], where, error);
+        else
+            farm_text_add(text, (const char[]){(char)command->units[i]}, 1);
+    return command->lacks_memory || text->lacks_memory
+               ? error_set(error, ONWARD_ERR_MEMORY, "a command: out of memory")
+               : code;
 }

@@ -38,12 +38,10 @@ static FILE *open_results(const char *run)
 
 struct farm_log *farm_log_create(const char *run, const char *joblog)
 {
-    char path[PATH_MAX];
     struct farm_log *log = calloc(1, sizeof *log);
     if (!log)
         return NULL;
-    if (file_join(path, sizeof path, run, "commands", NULL) == ONWARD_OK &&
-        commands_open(path, true, &log->commands, NULL) == ONWARD_OK) {
+    if (commands_open(run, "commands", true, &log->commands, NULL) == ONWARD_OK) {
         log->results = open_results(run);
         log->joblog = joblog ? fopen(joblog, "we") : NULL;
     }

@@ -141,7 +141,6 @@ static void go_on(struct farm_print *print)
 struct farm_print *farm_print_create(const struct farm_print_settings *settings)
 {
     struct farm_print *print = calloc(1, sizeof *print);
-    char path[PATH_MAX];
     if (!print)
         return NULL;
     size_t count = settings->count ? settings->count : 1;
@@ -153,8 +152,9 @@ struct farm_print *farm_print_create(const struct farm_print_settings *settings)
         farm_print_destroy(print);
         return NULL;
     }
-    if (settings->has_tags && file_join(path, sizeof path, print->run, "tags", NULL) == ONWARD_OK)
-        commands_open(path, true, &print->tags, NULL); /* on failure, lines get no tags */
+    if (settings->has_tags)
+        commands_open(print->run, "tags", true, &print->tags,
+                      NULL); /* on failure, lines get no tags */
     open_position(print);
     if (print->last.place == 0)
         go_on(print);
@@ -265,12 +265,11 @@ static int add_tags(struct farm_print *print, uint32_t subtask, const char *byte
     for (size_t at = 0, end; at < count && code == ONWARD_OK; at = end) {
         const char *newline = memchr(bytes + at, '\n', count - at);
         end = newline ? (size_t)(newline - bytes) + 1 : count;
-        if (before == '\n')
-            code = farm_text_add(&print->text, tag, strlen(tag), &error);
-        if (code == ONWARD_OK && before == '\n')
-            code = farm_text_add(&print->text, "\t", 1, &error);
-        if (code == ONWARD_OK)
-            code = farm_text_add(&print->text, bytes + at, end - at, &error);
+        if (before == '\n') {
+            farm_text_add(&print->text, tag, strlen(tag));
+            farm_text_add(&print->text, "\t", 1);
+        }
+        farm_text_add(&print->text, bytes + at, end - at);
         before = bytes[end - 1];
     }
     return code;
@@ -337,9 +336,10 @@ static enum farm_print_verdict print_piece(struct farm_print *print, uint32_t su
     if (got <= 0)
         return PRINT_MISSING;
     print->text.length = 0;
-    int code = print->tags ? add_tags(print, subtask, bytes, (size_t)got)
-                           : farm_text_add(&print->text, bytes, (size_t)got, NULL);
-    if (code != ONWARD_OK)
+    if (!print->tags)
+        farm_text_add(&print->text, bytes, (size_t)got);
+    if ((print->tags && add_tags(print, subtask, bytes, (size_t)got) != ONWARD_OK) ||
+        print->text.lacks_memory)
         return PRINT_MISSING;
     if (!write_text(print))
         return errno == EPIPE ? PRINT_GONE : PRINT_MISSING;

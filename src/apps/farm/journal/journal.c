@@ -187,10 +187,11 @@ void journal_close(struct journal *journal)
     free(journal);
 }
 
-int journal_add(struct journal *journal, const struct journal_record *record)
+int journal_add(struct journal *journal, const struct journal_record *record, struct error *error)
 {
-    if (journal->waiting == MAX_WAITING)
-        return ONWARD_ERR_LIMIT;
+    int code = journal->waiting == MAX_WAITING ? journal_flush(journal, error) : ONWARD_OK;
+    if (code != ONWARD_OK)
+        return code;
     struct journal_record *added = &journal->records[journal->waiting++];
     *added = *record;
     added->check = check_of(added);

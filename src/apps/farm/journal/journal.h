@@ -70,8 +70,8 @@ int journal_open(const char *path, uint32_t subtask_count, struct journal **jour
                  struct error *error);
 void journal_close(struct journal *journal); /* drops unflushed records; NULL is allowed */
 
-/* Buffers a record. Returns ERR_LIMIT if the buffer is full and needs a flush. */
-int journal_add(struct journal *journal, const struct journal_record *record);
+/* Buffers a record, and flushes a full buffer first. */
+int journal_add(struct journal *journal, const struct journal_record *record, struct error *error);
 /* Writes the buffered records, so that they survive the death of the process. */
 int journal_flush(struct journal *journal, struct error *error);
 /* Syncs the flushed records, so that they survive the death of the host. */

@@ -21,11 +21,7 @@ static void copy(void *context, const struct journal_record *record)
     if (reopening->code != ONWARD_OK ||
         (record->kind >= JOURNAL_DONE && reopening->tally.kinds[record->subtask] > JOURNAL_DONE))
         return;
-    if (journal_add(reopening->journal, record) == ONWARD_OK)
-        return;
-    reopening->code = journal_flush(reopening->journal, reopening->error);
-    if (reopening->code == ONWARD_OK)
-        reopening->code = journal_add(reopening->journal, record);
+    reopening->code = journal_add(reopening->journal, record, reopening->error);
 }
 
 static int write_rest(struct reopening *reopening, const char *path, uint32_t subtask_count)

@@ -3,12 +3,10 @@
 #include "apps/farm/verbs/farm_conclude.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <jansson.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "apps/farm/commands/commands.h"
@@ -187,34 +185,21 @@ static bool farm_stream_finish(struct farm_stream *stream, bool is_complete)
 
 enum { EXIT_FAILED = 1 };
 
-/* The context of conclude(). */
-struct farm {
-    const struct task_record *record;
-    struct farm_stream stream;
-};
-
 /* ---- failed commands ----
  * Makes the failed commands of a farm run again, for `onward resume --failed'. Outputs that were
  * joined in order are first split into one file per command, because the task joins them again at
  * its end. */
 
-enum { PIECE_BYTES = 1 << 18 };
-
-static int copy_piece(int from, uint64_t at, uint64_t size, const char *path, struct error *error)
+static int copy_piece(FILE *from, uint64_t size, const char *path, struct error *error)
 {
-    static char bytes[PIECE_BYTES];
-    char temporary[PATH_MAX];
-    int fd;
-    int code = file_temporary(path, temporary, sizeof temporary, &fd, error);
+    struct file_stream stream;
+    int code = file_stream_open(&stream, path, error);
     if (code != ONWARD_OK)
         return code;
-    for (uint64_t done = 0, part; done < size && code == ONWARD_OK; done += part) {
-        part = size - done < sizeof bytes ? size - done : sizeof bytes;
-        code = file_read_at(from, bytes, part, at + done, path, error);
-        if (code == ONWARD_OK)
-            code = file_write_at(fd, bytes, part, done, path, error);
-    }
-    return file_finish(code, fd, temporary, path, NULL, error);
+    code = commands_copy(from, &size, stream.file, path, error);
+    if (code == ONWARD_OK && size > 0)
+        code = error_set(error, ONWARD_ERR_CORRUPT, "%s: the joined outputs end too early", path);
+    return file_stream_finish(code, &stream, error);
 }
 
 /* Splits a joined output into one file per command. If the file is missing, there is nothing to
@@ -223,19 +208,18 @@ static int take_apart(const char *run, const char *name, const char *ending, con
                       uint32_t count, struct error *error)
 {
     char path[PATH_MAX];
-    int fd;
-    uint64_t at = 0;
     int code = file_join(path, sizeof path, run, name, error);
-    if (code == ONWARD_OK)
-        code = file_open(path, &fd, error);
-    if (code != ONWARD_OK)
-        return code == ONWARD_ERR_NOT_FOUND ? ONWARD_OK : code;
-    for (uint32_t i = 0; i < count && code == ONWARD_OK; at += bytes[i++]) {
+    FILE *joined = code == ONWARD_OK ? fopen(path, "re") : NULL;
+    if (!joined)
+        return code != ONWARD_OK || errno == ENOENT
+                   ? code
+                   : error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
+    for (uint32_t i = 0; i < count && code == ONWARD_OK; i++) {
         commands_output_path(run, i + 1, ending, path, sizeof path);
         if (bytes[i] > 0)
-            code = copy_piece(fd, at, bytes[i], path, error);
+            code = copy_piece(joined, bytes[i], path, error);
     }
-    close(fd);
+    fclose(joined);
     return code;
 }
 
@@ -288,19 +272,19 @@ static int farm_reopen_failed(void *task_record, const char *run, struct error *
 /* ---- the start and the end ---- */
 
 /* Exit status 127 most often means that a command used `source' or a bash function. */
-static void tell_not_found(const struct farm *farm)
+static void tell_not_found(const struct farm_stream *stream)
 {
-    if (farm->stream.not_found > 0 && !task_record_option(farm->record, "--shell"))
+    if (stream->not_found > 0 && !task_record_option(stream->record, "--shell"))
         say("%u ended with 127: /bin/sh did not find a command; `--shell bash' knows those of bash",
-            farm->stream.not_found);
+            stream->not_found);
 }
 
 static int conclude(void *context, int exit_code)
 {
-    struct farm *farm = context;
-    const char *run = farm->stream.run;
-    bool printed = farm_stream_finish(&farm->stream, exit_code == 0);
-    if (exit_code == EXIT_RESUMABLE && farm_stream_has_halted(&farm->stream, &exit_code))
+    struct farm_stream *stream = context;
+    const char *run = stream->run;
+    bool printed = farm_stream_finish(stream, exit_code == 0);
+    if (exit_code == EXIT_RESUMABLE && farm_stream_has_halted(stream, &exit_code))
         return exit_code;
     if (exit_code == EXIT_FAILED)
         say("%s/results.tsv says how each command ended", run);
@@ -314,14 +298,14 @@ static int conclude(void *context, int exit_code)
     }
     if (!printed) {
         say("%s: not all outputs could be printed from there; `onward resume %s' prints the rest",
-            run, farm->record->task);
+            run, stream->record->task);
         exit_code = EXIT_FAILED;
     }
     long long failed = event_number(summary, "failed"), aside = event_number(summary, "set_aside");
     if (failed + aside > 0) {
         say("%lld of %lld commands failed, %lld were set aside: see %s/results.tsv", failed,
             event_number(summary, "subtasks"), aside, run);
-        tell_not_found(farm);
+        tell_not_found(stream);
         exit_code = EXIT_FAILED;
     }
     json_decref(summary);
@@ -331,8 +315,7 @@ static int conclude(void *context, int exit_code)
 static void count_settled(void *context, const struct journal_record *record)
 {
     int64_t *settled = context;
-    *settled += record->kind == JOURNAL_DONE || record->kind == JOURNAL_FAILED ||
-                record->kind == JOURNAL_POISON;
+    *settled += journal_is_final(record);
 }
 
 /* The status of a farm that ended on a full disk is older than its journal. */
@@ -350,7 +333,7 @@ static void correct_step(const struct rundir *rundir, const struct task_record *
 int farm_start(struct launch_options *options, struct task_record *record, bool again)
 {
     struct launch_options concluding = *options; /* the caller's options stay unchanged */
-    struct farm farm = {.record = record};
+    struct farm_stream stream;
     const int64_t start_us = (int64_t)(1e6 * clock_since_1970_s());
     char room[32], start[32];
     snprintf(room, sizeof room, "%.0f", record->lost_hosts.wait_s);
@@ -360,18 +343,18 @@ int farm_start(struct launch_options *options, struct task_record *record, bool 
         unsetenv("ONWARD_ROOM_S");
     snprintf(start, sizeof start, "%lld", (long long)start_us);
     setenv("ONWARD_FARM_START", start, 1); /* failures are counted from this start */
-    farm_stream_open(&farm.stream, options, record);
-    farm.stream.start = start_us;
+    farm_stream_open(&stream, options, record);
+    stream.start = start_us;
     if (options->only_failed) {
         concluding.hooks.prepare = farm_reopen_failed;
         concluding.hooks.prepare_context = record;
     }
     concluding.hooks.look = farm_stream_look;
-    concluding.hooks.look_context = &farm.stream;
+    concluding.hooks.look_context = &stream;
     concluding.hooks.correct_step = correct_step;
     concluding.hooks.conclude = conclude;
-    concluding.hooks.conclude_context = &farm;
+    concluding.hooks.conclude_context = &stream;
     int exit_code = start_task(&concluding, record, again);
-    farm_stream_close(&farm.stream);
+    farm_stream_close(&stream);
     return exit_code;
 }

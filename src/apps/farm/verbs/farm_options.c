@@ -170,25 +170,21 @@ static bool is_file(const struct farm_options *options, char *const *words, uint
 
 static void take_template(struct farm_options *options, char *const *words, uint32_t count)
 {
-    struct error error;
-    for (uint32_t i = 0; i < count; i++)
-        if ((i > 0 && farm_text_add(&options->template, " ", 1, &error) != ONWARD_OK) ||
-            farm_text_add(&options->template, words[i], strlen(words[i]), &error) != ONWARD_OK)
-            options_refuse("%s", error.text);
+    farm_text_join(&options->template, (const char *const *)words, count);
+    if (options->template.lacks_memory)
+        options_refuse("farm: out of memory");
     options->input.template = options->template.bytes;
 }
 
 /* Appends words to the groups of values. The strings need no copy, because argv stays valid. */
 static void add_words(struct farm_options *options, char *const *words, uint32_t count)
 {
-    struct farm_input *input = &options->input;
-    char **grown = realloc(options->words, (input->value_count + count) * sizeof *grown);
-    if (!grown)
+    for (uint32_t i = 0; i < count; i++)
+        texts_borrow(&options->words, words[i]);
+    if (options->words.lacks_memory)
         options_refuse("farm: out of memory");
-    memcpy(grown + input->value_count, words, count * sizeof *grown);
-    options->words = grown;
-    input->values = grown;
-    input->value_count += count;
+    options->input.values = options->words.at;
+    options->input.value_count = options->words.count;
 }
 
 /* Takes the group marks with their values or files; options may follow a file. Returns how many
@@ -508,5 +504,5 @@ void farm_options_clear(struct farm_options *options)
 {
     farm_text_clear(&options->template);
     launch_options_clear(&options->launch);
-    free(options->words);
+    texts_clear(&options->words);
 }

@@ -7,6 +7,7 @@
 
 #include "apps/farm/commands/farm_input.h"
 #include "apps/farm/commands/farm_template.h"
+#include "base/texts.h"
 #include "cli/base/options.h"
 #include "cli/options/launch_options.h"
 
@@ -15,7 +16,7 @@ struct farm_options {
     struct passed_options passed; /* to onward-farm */
     struct farm_input input;
     struct farm_text template;
-    char **words;                         /* the storage of input.values; must be freed */
+    struct texts words;                   /* the storage of input.values */
     bool has_arguments;                   /* a FILE or a COMMAND was read */
     char numbers[OPTIONS_MAX_PASSED][24]; /* room for arguments whose unit was converted */
     bool is_rehearsal;                    /* --dry-run */

@@ -151,8 +151,7 @@ static json_t *report_farm(const char *run)
     char path[PATH_MAX];
     struct commands *commands = NULL;
     json_t *farm = NULL;
-    if (file_join(path, sizeof path, run, "commands", NULL) != ONWARD_OK ||
-        commands_open(path, true, &commands, NULL) != ONWARD_OK)
+    if (commands_open(run, "commands", true, &commands, NULL) != ONWARD_OK)
         return json_null();
     struct farm_facts *facts = calloc(1, sizeof *facts);
     if (facts && file_join(path, sizeof path, run, "journal", NULL) == ONWARD_OK) {

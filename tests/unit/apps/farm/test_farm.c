@@ -60,13 +60,6 @@ struct context {
     char *arguments[4];
 };
 
-static void setup(void *context, const void *bytes, size_t size)
-{
-    (void)context;
-    (void)bytes;
-    (void)size;
-}
-
 static int prepare(void *taken, const void *bytes, struct runner_launch *launch,
                    struct error *error)
 {
@@ -94,7 +87,6 @@ static struct runner *start_runner(double timeout_s, double grace_s)
                                        .timeout_s = timeout_s,
                                        .grace_s = grace_s,
                                        .context = &context,
-                                       .setup = setup,
                                        .prepare = prepare};
     struct runner *runner;
     struct error error;

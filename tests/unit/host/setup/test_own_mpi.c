@@ -34,15 +34,16 @@ static const struct {
 static const char *commands_value(const char *name)
 {
     const char *value = NULL;
-    char **environment = runner_environment(NULL, 0);
-    for (char **pair = environment; *pair; pair++) {
+    static struct texts environment;
+    texts_clear(&environment);
+    environment = runner_environment();
+    for (char **pair = environment.at; *pair; pair++) {
         ck_assert_ptr_null(strstr(*pair, "HIDDEN_BY_ONWARD"));
         if (strncmp(*pair, name, strlen(name)) != 0 || (*pair)[strlen(name)] != '=')
             continue;
         ck_assert_ptr_null(value);
         value = *pair + strlen(name) + 1;
     }
-    free(environment);
     return value;
 }
 

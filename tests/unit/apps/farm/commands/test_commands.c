@@ -48,7 +48,7 @@ static const char *expand(const struct farm_input *input)
     commands_discard(writer);
     if (code != ONWARD_OK)
         return error.text;
-    ck_assert_int_eq(commands_open(path, true, &commands, &error), ONWARD_OK);
+    ck_assert_int_eq(commands_open(directory, "commands", true, &commands, &error), ONWARD_OK);
     text[0] = '\0';
     for (uint32_t i = 0; i < commands_count(commands); i++) {
         uint64_t offset;

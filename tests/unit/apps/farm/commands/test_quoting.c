@@ -30,7 +30,8 @@ static unsigned pick(size_t count)
 
 static void add_bytes(struct farm_text *text, const char *bytes, size_t count)
 {
-    if (farm_text_add(text, bytes, count, NULL) != ONWARD_OK)
+    farm_text_add(text, bytes, count);
+    if (text->lacks_memory)
         abort();
 }
 
@@ -100,7 +101,7 @@ static void add_script(struct farm_text *code, int depth, bool is_bash);
 
 static void add_backquotes(struct farm_text *code, int depth, bool is_bash, bool in_double)
 {
-    struct farm_text inner = {NULL, 0, 0};
+    struct farm_text inner = {.bytes = NULL};
     add_script(&inner, depth, is_bash);
     add(code, "`");
     add_escaped(code, inner.bytes, inner.length, in_double ? "`\\$\"" : "`\\");
@@ -164,7 +165,7 @@ static void add_second_shell(struct farm_text *code, int depth, bool is_bash)
                                          "./ssh host ",
                                          "A=1 ./ssh -p 22 host ",
                                          "bash -o pipefail -c "};
-    struct farm_text inner = {NULL, 0, 0};
+    struct farm_text inner = {.bytes = NULL};
     const char *start = ONE_OF(starts);
     add_script(&inner, depth, strstr(start, "bash") || (is_bash && strstr(start, "eval")));
     add(code, start);
@@ -241,7 +242,7 @@ static void check_output(const char *shell, const char *template, const char *co
 static void try_one(const char *shell, unsigned round)
 {
     const char *const list[VALUES] = {values[0], values[1], values[2]};
-    struct farm_text code = {NULL, 0, 0}, template = code, command = code;
+    struct farm_text code = {.bytes = NULL}, template = code, command = code;
     struct error error;
     memcpy(seed, (unsigned short[]){1, (unsigned short)round, (unsigned short)(round >> 16)},
            sizeof seed);
@@ -306,7 +307,7 @@ static const struct {
 
 START_TEST(known_cases_stay_text)
 {
-    struct farm_text command = {NULL, 0, 0};
+    struct farm_text command = {.bytes = NULL};
     struct error error;
     int code = expand(cases[_i].template, &cases[_i].value, 1, false, &command, &error);
     ck_assert_int_eq(code, cases[_i].printed ? ONWARD_OK : ONWARD_ERR_INPUT);
@@ -323,7 +324,7 @@ START_TEST(repeated_words_stay_text)
 {
     static const char template[] = "sh -c 'echo \"{} x'";
     static const char *const list[] = {"a;>ran", "b;>ran"};
-    struct farm_text command = {NULL, 0, 0};
+    struct farm_text command = {.bytes = NULL};
     struct error error;
     ck_assert_int_eq(expand(template, list, 2, true, &command, &error), ONWARD_OK);
     check_output("sh", template, command.bytes, "a;>ran b;>ran x\n");

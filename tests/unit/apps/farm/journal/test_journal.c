@@ -42,7 +42,7 @@ static void add(struct journal *journal, uint32_t subtask, enum journal_kind kin
 {
     struct journal_record record = {
         .subtask = subtask, .kind = (uint8_t)kind, .run_us = 7, .reserved = UINT64_MAX};
-    ck_assert_int_eq(journal_add(journal, &record), ONWARD_OK);
+    ck_assert_int_eq(journal_add(journal, &record, NULL), ONWARD_OK);
 }
 
 static struct seen read_all(uint32_t subtasks, uint32_t expected_damaged)
@@ -183,7 +183,7 @@ START_TEST(many_commands_are_found)
     ck_assert_int_eq(commands_add(writer, "x", 1, &error), ONWARD_OK);
     ck_assert_int_eq(commands_publish(writer, path, &error), ONWARD_ERR_OTHER_TASK);
     commands_discard(writer);
-    ck_assert_int_eq(commands_open(path, true, &commands, &error), ONWARD_OK);
+    ck_assert_int_eq(commands_open(directory, "file", true, &commands, &error), ONWARD_OK);
     ck_assert_uint_eq(commands_count(commands), COUNT);
     for (uint32_t i = 0, at = 0; i < COUNT; i++, at = (at + (i % 7 ? 1 : 7919)) % COUNT) {
         ck_assert_int_eq(commands_find(commands, at, &offset, &length, &error), ONWARD_OK);
@@ -194,7 +194,7 @@ START_TEST(many_commands_are_found)
     ck_assert_int_ne(commands_find(commands, COUNT, &offset, &length, &error), ONWARD_OK);
     commands_close(commands);
     ck_assert_int_eq(truncate(path, size_of_file() - 1), 0);
-    ck_assert_int_eq(commands_open(path, true, &commands, &error), ONWARD_ERR_CORRUPT);
+    ck_assert_int_eq(commands_open(directory, "file", true, &commands, &error), ONWARD_ERR_CORRUPT);
 }
 END_TEST
 
