@@ -9,6 +9,10 @@
 #define JOB_STEP_FOLDER "job_step"
 /* This file is in the step's folder once onward knows the ranks of a training. */
 #define JOB_STEP_TRAINS "trains"
+/* This one is there once a process has imported PyTorch, or has the block. */
+#define JOB_STEP_MAY_TRAIN "may_train"
+/* With a number, this names a symbolic link to each file that a process has opened to append. */
+#define JOB_STEP_APPENDED "appended."
 /* The paths that a container of the step needs, with commas. */
 #define JOB_STEP_MOUNTS_VARIABLE "ONWARD_MOUNTS"
 /* The word behind onward's entry in the command of each Python. */

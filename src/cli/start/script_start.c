@@ -45,7 +45,6 @@ int script_start_plan(struct script_start *start, const struct launch_options *o
     uint32_t at = find_command(record) + 1;
     bool has_mpirun = task_record_find_mpirun_program(record) > 0;
     start->job_step.keeps_stdout = options->json;
-    start->job_step.may_begin_anew = !has_mpirun || options->supervise.job.repeats_blindly;
     if (!has_mpirun)
         return ONWARD_OK;
     start->job_step.mpirun = mpirun;

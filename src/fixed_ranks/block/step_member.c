@@ -49,6 +49,17 @@ __attribute__((constructor)) static void leave_to_world(int argc, char **argv)
         hand_over("libonward-world.so.0", argc, argv);
 }
 
+__attribute__((constructor)) static void mark_as_training(void)
+{
+    char mark[PATH_MAX];
+    const char *folder = getenv(JOB_STEP_VARIABLE);
+    int reason = errno;
+    /* Another rank may have made the mark. Without one, onward only refuses a restart sooner. */
+    if (folder && snprintf(mark, sizeof mark, "%s/" JOB_STEP_MAY_TRAIN, folder) < PATH_MAX &&
+        symlink(".", mark) != 0)
+        errno = reason;
+}
+
 static void warn(const char *text)
 {
     member_link_say(&rank.link, (struct wire_head){.kind = SCRIPT_WARNING}, text);

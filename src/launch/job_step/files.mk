@@ -22,6 +22,8 @@ liblaunch_la_SOURCES += \
 	src/launch/job_step/step_recipe.h \
 	src/launch/job_step/step_record.c \
 	src/launch/job_step/step_record.h \
+	src/launch/job_step/step_repeat.c \
+	src/launch/job_step/step_repeat.h \
 	src/launch/job_step/step_start.c \
 	src/launch/job_step/step_start.h \
 	src/launch/job_step/step_trial.c \

@@ -13,6 +13,7 @@
 #include "launch/follow/event.h"
 #include "launch/job_step/line_options.h"
 #include "launch/job_step/step_environment.h"
+#include "launch/job_step/step_repeat.h"
 #include "launch/job_step/step_start.h"
 #include "launch/programs/first_programs.h"
 #include "launch/slurm/end_time.h"
@@ -280,14 +281,9 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
                                                         : ONWARD_OK;
     if (code != ONWARD_OK)
         return code;
-    bool has_run = step->start_count > 0 || step->task->settings->succession.won.term > 0;
-    if (!goes_on && has_run && lacks_state(step) && !step->settings->may_begin_anew) {
+    if (!goes_on && lacks_state(step) && (code = step_repeat_allow(step, error)) != ONWARD_OK) {
         step->task->result->cannot_go_on = true;
-        return error_set(
-            error, ONWARD_ERR_IO,
-            "the program was interrupted before onward had saved anything of it, and is not "
-            "started again on top of its outputs, unless --restart-file names the files from which "
-            "it goes on");
+        return code;
     }
     if (!goes_on && step->start_count > 0 && lacks_state(step))
         task_warn_message(step->task,
@@ -386,6 +382,7 @@ static void seat_ranks(struct job_step *step)
                                         step->task->places->count, false, hosts);
     step->start.search.due_s = 0;
     note_nodes(step);
+    step_repeat_drop_doubt(step);
     if (step_start_shield(step, &error) != ONWARD_OK)
         task_warn(step->task, error.text);
     if (!supervisor_is_running(&step->task->supervisor))
@@ -649,7 +646,7 @@ void job_step_conclude(struct job_step *step)
         warn_of_unsaved(step, "no training of PyTorch was found in the job step, and no "
                               "ONWARD_STATE, so onward has saved nothing");
     result->cannot_go_on |=
-        step->start_count > 0 && lacks_state(step) && !step->settings->may_begin_anew;
+        step->start_count > 0 && lacks_state(step) && step_repeat_is_barred(step);
     if (strcmp(result->state, "failed") != 0)
         return;
     result->program_status = step->exit_status ? step->exit_status : result->program_status;

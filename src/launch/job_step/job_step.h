@@ -20,7 +20,6 @@ struct job_step_settings {
     uint32_t line_count;
     bool is_resumed;      /* The line comes from the task's record, and is older than this job. */
     bool may_run_plainly; /* So the line is held back until onward's own processes run. */
-    bool may_begin_anew;  /* A step without state may run again, on top of its outputs. */
     bool keeps_stdout; /* onward prints JSON there, so the step's output goes to standard error. */
     struct step_mpirun *mpirun; /* NULL unless that is the launcher */
     const char *entry, *entry_library, *files_library;

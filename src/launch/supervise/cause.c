@@ -631,7 +631,8 @@ void cause_announce_saving(struct cause *cause)
         conclude(cause, cause->task->supervisor.stop.ending);
 }
 
-/* A stop, lost hosts and another launcher say nothing against the site. */
+/* A stop, lost hosts, another launcher and a command that must not run again say nothing against
+ * the site. */
 static void name_obstacle(const struct cause *cause)
 {
     struct task *task = cause->task;
@@ -641,7 +642,7 @@ static void name_obstacle(const struct cause *cause)
     const char *last =
         *mpirun_last_line(mpirun) ? mpirun_last_line(mpirun) : mpirun->error_output.help;
     if (task->supervisor.stop.is_asked || task->error.code == ONWARD_ERR_FENCED ||
-        !strcmp(result->state, "stopped") ||
+        !strcmp(result->state, "stopped") || result->cannot_go_on ||
         (result->exit_code == EXIT_TOO_FEW && task->supervisor.starts > 0))
         return;
     if (task->supervisor.ending == ENDING_REFUSED || task->supervisor.ending == ENDING_TOO_FEW)

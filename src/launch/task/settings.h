@@ -54,6 +54,7 @@ struct supervise_settings {
         bool repeats_blindly;    /* The user has typed --requeue, so even a program without restart
                                     files runs again. */
         bool is_requeued;        /* An earlier allocation has run the job's script. */
+        double begin_s;          /* of this allocation, since 1970 */
         bool follows_limit;      /* end_time_s is the job's limit, which may change, */
         double lead_s;           /* less this time. */
         bool ends_with_host;     /* The batch system kills the launcher after a host's loss. */

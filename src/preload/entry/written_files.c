@@ -1,6 +1,6 @@
-/* written_files.c - lists the files that the processes of a job step write, in a batch job.
+/* written_files.c - lists the files that the processes of a job step write.
  *
- * The launcher keeps these outputs from the job script (doc/developers/outputs.md). Only two calls
+ * In a batch job the launcher keeps these outputs (doc/developers/outputs.md). Only two calls
  * change here. A shell or tee appends to a rank's log, where it would empty it in a restart. A
  * shell also gets the first version of an edited script, and a program that was built anew gives
  * way to its first version. The same wrappers serve restart_notes.h.
@@ -24,11 +24,12 @@
 #include "preload/entry/restart_notes.h"
 
 /* A process that unpacks a data set must not write to the run directory for each file. */
-enum { MOST_FILES = 1000, MOST_ENTRIES = 2000, SEEN_SLOTS = 1024 };
+enum { MOST_FILES = 1000, MOST_ENTRIES = 2000, MOST_APPENDED = 64, SEEN_SLOTS = 1024 };
 
 static char run[PATH_MAX], list_path[PATH_MAX]; /* list_path is "" outside of a batch job */
+static char step_folder[PATH_MAX];              /* "" outside of a job step */
 static bool may_open_log, has_first_scripts;
-static atomic_uint seen[SEEN_SLOTS], entry_count;
+static atomic_uint seen[SEEN_SLOTS], entry_count, appended_count;
 
 /* System calls are made directly, since libonward-files wraps the C library and may hold its lock.
  */
@@ -54,12 +55,29 @@ static bool make_absolute(int directory, const char *given, char path[PATH_MAX])
     return true;
 }
 
-static bool is_new(const char *entry)
+static unsigned hash_entry(char letter, const char *path)
 {
-    unsigned hash = 2166136261u;
-    for (; *entry; entry++)
-        hash = (hash ^ (unsigned char)*entry) * 16777619u;
+    unsigned hash = (2166136261u ^ (unsigned char)letter) * 16777619u;
+    for (; *path; path++)
+        hash = (hash ^ (unsigned char)*path) * 16777619u;
+    return hash;
+}
+
+static bool is_new(unsigned hash)
+{
     return atomic_exchange(&seen[hash % SEEN_SLOTS], hash) != hash;
+}
+
+/* Another start would write the same rows again (launch/job_step/step_repeat.h), unless this
+ * process has emptied the file first. */
+static void mark_appended(const char *path)
+{
+    char mark[PATH_MAX + 32];
+    unsigned emptied = hash_entry(WRITTEN_FILE, path), hash = hash_entry('+', path);
+    if (seen[emptied % SEEN_SLOTS] == emptied || !is_new(hash) || appended_count++ >= MOST_APPENDED)
+        return;
+    snprintf(mark, sizeof mark, "%s/" JOB_STEP_APPENDED "%u", step_folder, hash);
+    syscall(SYS_symlinkat, path, AT_FDCWD, mark);
 }
 
 static bool is_in_memory_folder(const char *path)
@@ -74,13 +92,16 @@ static void add_entry(char letter, int directory, const char *given)
         (path_is(path, PATH_OF_KERNEL) && !is_in_memory_folder(path)) ||
         path_is(path, PATH_BYTECODE))
         return;
+    if (letter == WRITTEN_APPENDED)
+        mark_appended(path);
     entry[0] = entry_count < MOST_FILES ? letter : WRITTEN_AMONG;
     if (entry[0] == WRITTEN_AMONG)
         *strrchr(path, '/') = '\0';
-    int fd = is_new(entry) ? open_directly(AT_FDCWD, list_path, O_WRONLY | O_CREAT | O_APPEND) : -1;
+    if (!is_new(hash_entry(entry[0], path)) || entry_count++ >= MOST_ENTRIES || !*list_path)
+        return;
+    int fd = open_directly(AT_FDCWD, list_path, O_WRONLY | O_CREAT | O_APPEND);
     if (fd < 0)
         return;
-    entry_count++;
     syscall(SYS_write, fd, entry, strlen(entry) + 1);
     syscall(SYS_close, fd);
 }
@@ -89,7 +110,8 @@ static void add_entry(char letter, int directory, const char *given)
 static int note(int result, char letter, int directory, const char *path)
 {
     int reason = errno;
-    if (result >= 0 && letter && *list_path && entry_count < MOST_ENTRIES)
+    if (result >= 0 && letter && *step_folder &&
+        (entry_count < MOST_ENTRIES || (letter == WRITTEN_APPENDED && !appended_count)))
         add_entry(letter, directory, path);
     if (result >= 0 && letter == WRITTEN_TREE)
         restart_notes_after_rename(path);
@@ -229,6 +251,7 @@ __attribute__((constructor)) static void find_list(int argc, char **argv)
     if (length <= 0 || length > PATH_MAX - 2 * NAME_MAX)
         return;
     memcpy(run, folder, (size_t)length); /* with its last slash */
+    snprintf(step_folder, sizeof step_folder, "%s", folder);
     if (exists(strcat(strcpy(program, run), FIRST_VERSIONS_FOLDER "/" FIRST_VERSIONS_CHANGED))) {
         has_first_scripts = is_one_of(constructor_find_program(program), log_openers);
         run_first_version(program, argv);
