@@ -220,6 +220,24 @@ def evaluation_shares_a_generator():
     return model, totals
 
 
+def gather_two(rows):
+    batch = []
+    for row in rows:
+        batch.append(row)
+        if len(batch) == 2:
+            break
+    return torch.cat(batch)
+
+
+def helper_breaks_off_a_library_generator():
+    """eval hides where the generators come from, as a library does."""
+    (model, optimizer), rows, others, totals = begin(), eval("noise()"), eval("noise()"), []
+    for _ in range(STEPS):
+        update(model, optimizer, gather_two(rows))
+        totals.append(total_of_three(others))
+    return model, totals
+
+
 def setup_takes_many_items():
     (model, optimizer), batches, total = begin(), noise(), 0.0
     for x in itertools.islice(batches, 200):

@@ -92,6 +92,17 @@ def _is_cut(items: Any) -> bool:
     return _name(items) == "enumerate()" and any(map(_is_cut, items.args))
 
 
+def _is_counted_off(loop: Any) -> bool:
+    """The same for a loop that ends at a count. A search ends at a value."""
+    is_numbered = _name(loop.iter) == "enumerate()" and loop.iter.args and type(loop.target) is ast.Tuple
+    counts = {"len", *(_name(each.target) for each in loop.body
+                       if type(each) is ast.AugAssign and type(each.value) is ast.Constant),
+              *map(_name, loop.target.elts[:1] if is_numbered else ())} - {""}
+    return type(loop.iter.args[0] if is_numbered else loop.iter) in (ast.Name, ast.Attribute, ast.Subscript) \
+        and any(type(each) is ast.If and type(each.body[-1]) in (ast.Break, ast.Return)
+                and not counts.isdisjoint(map(_name, ast.walk(each.test))) for each in loop.body)
+
+
 class _Scope:
     def __init__(self, node: Any, outer: Optional["_Scope"], prefix: str) -> None:
         self.node, self.outer, self.prefix = node, outer, prefix
@@ -362,7 +373,8 @@ class _Reader:
             self._read(node.test)
         else:
             sources = self._read_head(node)
-            self.file.takers[position(node)] = _facts(LASTING, [UNKNOWN] if _is_cut(node.iter) else sources)
+            is_cut = _is_cut(node.iter) or _is_counted_off(node)
+            self.file.takers[position(node)] = _facts(LASTING, [UNKNOWN] if is_cut else sources)
         self._loops.append(node)
         self._read(node.body)
         self._loops.pop()
