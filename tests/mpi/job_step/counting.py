@@ -3,6 +3,7 @@
 
 It takes the cues of sweep.c, under the name `a'. steps.lock gets a line for each step of any start.
 """
+import contextlib
 import os
 import signal
 import sys
@@ -17,8 +18,8 @@ def end_step(step):
         print(step, file=file)
     for cue, pid, number in (("kill", os.getpid(), signal.SIGKILL),
                              ("stop", int(os.environ["SCRIPT_PID"]), signal.SIGTERM)):
-        if os.path.exists(path := f"{os.environ['SWEEP_CUES']}/a.{cue}.{step}"):
-            os.remove(path)
+        with contextlib.suppress(FileNotFoundError):  # Only one of two workers gets the cue.
+            os.remove(f"{os.environ['SWEEP_CUES']}/a.{cue}.{step}")
             os.kill(pid, number)
             pause_s = 1
     time.sleep(pause_s)
