@@ -391,13 +391,13 @@ include bench/files.mk
 EXTRA_PROGRAMS = $(bench_programs)
 bench: all trial $(bench_programs)
 	MPIRUN='$(MPIRUN)' builddir=. $(SHELL) $(srcdir)/bench/run
-.PHONY: check-systems soak-sickness soak-kills check-lab check-slurm check-gpu check-wheel million farm-kills simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-ranks bench-scale bench-sharded bench-slow bench-job-steps
+.PHONY: check-systems soak-sickness soak-kills check-lab check-slurm check-gpu check-wheel million farm-kills simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-goodput-mpi bench-ranks bench-scale bench-sharded bench-slow bench-job-steps
 
 clean-local:
 	rm -rf sanitize fuzz lab-work goodput goodput-venv
 
 EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/launch/supervise/supervise_lib.sh tests/unit/launch/supervise/fake-mpirun tests/unit/launch/supervise/fake-agent tests/data \
-	scripts/bootstrap scripts/build scripts/conda-forge scripts/private scripts/setup scripts/setup-pypi scripts/check scripts/quickstart scripts/check-format \
+	scripts/bootstrap scripts/build scripts/conda-forge scripts/private scripts/setup scripts/setup-linters scripts/setup-pypi scripts/check scripts/quickstart scripts/check-format \
 	scripts/site doc/site/build.py doc/site/references.py doc/site/style.css \
 	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/fuzz/inputs
 EXTRA_DIST += tests/README.md tests/allowed-skips tests/conftest.py tests/sample tests/suites.py tests/suites.txt tests/codes tests/gpu tests/lab \

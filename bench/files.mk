@@ -1,5 +1,5 @@
 # Figures beside their floors, all in one run; see bench/run.
-bench_programs = bench-ckpt bench-copy bench-cpu bench-empty bench-loss bench-members bench-peak bench-spawn bench-step bench-sum bench-verify
+bench_programs = bench-ckpt bench-copy bench-cpu bench-empty bench-loss bench-members bench-mpi-train bench-peak bench-spawn bench-step bench-sum bench-verify
 bench_ckpt_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags)
 bench_ckpt_LDADD = libstore.la libcore.la libbase.la
 bench_ckpt_SOURCES = bench/ckpt.c bench/bench.h
@@ -17,6 +17,9 @@ bench_loss_SOURCES = bench/loss.c bench/bench.h src/mpi/ulfm.h
 bench_members_CPPFLAGS = $(libruntime_la_CPPFLAGS)
 bench_members_LDADD = $(onward_parts) $(store_libs) $(MPI_LIBS)
 bench_members_SOURCES = bench/members.c bench/bench.h
+bench_mpi_train_CPPFLAGS = $(trial_CPPFLAGS)
+bench_mpi_train_LDADD = $(trial_LDADD)
+bench_mpi_train_SOURCES = bench/mpi_train.c bench/bench.h
 bench_peak_CPPFLAGS = -D_GNU_SOURCE
 bench_peak_SOURCES = bench/peak.c bench/bench.h
 bench_spawn_CPPFLAGS = $(MPI_CFLAGS)
@@ -70,6 +73,11 @@ EXTRA_DIST += bench/ranks-lab
 bench-goodput: all
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput
 EXTRA_DIST += bench/goodput bench/goodput-lab bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py
+
+# What lost hosts cost an MPI training, beside its own checkpoints; see doc/users/reference/bench.md. It needs root.
+bench-goodput-mpi: all bench-mpi-train
+	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput-mpi
+EXTRA_DIST += bench/goodput-mpi
 
 # FSDP2 under onward beside plain FSDP2; see doc/users/reference/bench.md. It needs root.
 bench-sharded: all

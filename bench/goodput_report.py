@@ -38,7 +38,7 @@ class Return(NamedTuple):
 class Run:
     def __init__(self, directory: Path) -> None:
         facts = json.loads((directory / "run.json").read_text())
-        self.system, self.step_s = facts["system"], facts["step_s"]
+        self.system, self.step_s, self.start_s = facts["system"], facts["step_s"], facts["start_s"]
         self.begin, self.end, self.faults = facts["begin"], facts["end"], facts["faults"]
         self.wrong: Set[int] = set()  # the steps of the final model that had a wrong gradient
         self.starts = sorted(float(line.split()[1]) for path in directory.glob("*.steps")
@@ -107,6 +107,14 @@ class Run:
         """Only onward undoes that fault, and pays for it."""
         return float(next((fault["time"] for fault in self.faults if fault["kind"] == "wrong"), self.end))
 
+    def floor_percent(self, undisturbed_percent: float) -> float:
+        """A struck host does no step while it is down, nor while its program starts. A dead link ends no
+        program."""
+        missing_s = sum(each["back"] - each["time"] + self.start_s * (each["kind"] != "link")
+                        for each in self.faults if each["kind"] != "wrong")
+        whole_s = HOSTS * (self.begin_of_wrong_bits() - self.begin)
+        return float(undisturbed_percent * (1 - missing_s / whole_s))
+
     def repeated(self) -> int:
         return sum(max(0, a.number + 1 - b.number) for a, b in zip(self.steps, self.steps[1:]))
 
@@ -139,13 +147,20 @@ def median_and_range(measured: Sequence[float]) -> str:
     return (middle if least == most else f"{middle} ({least}–{most})") + (note and f"; {note}")
 
 
-def print_table(systems: Dict[str, List[Run]]) -> None:
+def print_table(systems: Dict[str, List[Run]], undisturbed: List[Run]) -> None:
     """Wrong bits have no pause to compare, since only onward notices them."""
     rows = {f"{title}, s": [[each for run in runs for each in run.pauses_s(kind)]
                             for runs in systems.values()]
             for kind, title in TITLES.items() if kind != "wrong"}
     for title, total in TOTALS.items():
         rows[title] = [[total(run) for run in runs] for runs in systems.values()]
+    if undisturbed:
+        most = statistics.median(run.goodput_percent(run.end) for run in undisturbed)
+        rows["the floor's goodput, %"] = [[run.floor_percent(most) for run in runs]
+                                          for runs in systems.values()]
+        rows["loss above the floor, points"] = [
+            [run.floor_percent(most) - run.goodput_percent(run.begin_of_wrong_bits()) for run in runs]
+            for runs in systems.values()]
     print("| |", " | ".join(systems), "|\n|" + " --- |" * (len(systems) + 1))
     for title, cells in rows.items():
         if any(cells):
@@ -235,7 +250,8 @@ def main() -> None:
     systems: Dict[str, List[Run]] = {}
     for facts in sorted(results.glob("*/*/run.json")):
         systems.setdefault(facts.parent.name, []).append(Run(facts.parent))
-    print_table(systems)
+    undisturbed = systems.pop("ddp", [])
+    print_table(systems, undisturbed)
     medians = [sorted(runs, key=Run.batches)[(len(runs) - 1) // 2] for runs in systems.values()]
     draw(medians, results / "goodput.svg")
     draw_returns([run for run in medians if run.system in ("onward", "torchft")], results / "returns.svg")

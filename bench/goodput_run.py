@@ -18,7 +18,7 @@ VICTIMS = {"kill": "n3", "error": "n2", "crash": "n3", "hang": "n1", "power": "n
 SILENCE_S = 2  # Each system waits so long for a silent host, or for a worker that hangs.
 WRONG_STEPS = 250
 FIRST_FAULT_S = 3
-SYSTEMS = ("onward", "onward-torchrun", "torchft", "torchrun")
+SYSTEMS = ("onward", "onward-torchrun", "torchft", "torchrun", "ddp")  # The last one is the floor.
 
 
 def sleep_until(moment: float) -> None:
@@ -57,7 +57,7 @@ class Run:
                     f"--join_timeout_ms={max(100, round(2000 * self.options.step))}",
                     f"--heartbeat_timeout_ms={1000 * SILENCE_S}"])
             self.keep_running(host, host, [sys.executable, *self.program])
-        elif self.options.system == "torchrun":
+        elif self.options.system in ("torchrun", "ddp"):
             # In the store of the rendezvous, restarted workers would find their predecessors' addresses.
             # All hosts return soon, so waiting for the fourth is cheaper than two restarts.
             self.keep_running(host, host, [
@@ -117,7 +117,9 @@ class Run:
         faults: List[Dict[str, Any]] = []
         begin = time.time()
         moment = begin + FIRST_FAULT_S
-        for kind in options.faults:
+        if options.system == "ddp":
+            moment += options.interval
+        for kind in options.faults if options.system != "ddp" else ():
             sleep_until(moment)
             faults.append({"kind": kind, "time": time.time()})
             self.strike(kind, VICTIMS[kind])
@@ -128,7 +130,7 @@ class Run:
             moment += options.interval
         sleep_until(moment)
         return {"system": options.system, "step_s": options.step, "begin": begin, "end": time.time(),
-                "faults": faults}
+                "start_s": options.start, "faults": faults}
 
 
 def main() -> None:

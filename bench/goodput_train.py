@@ -1,6 +1,6 @@
 """The training of bench/goodput: one model, with the loop of onward, torchrun or torchft.
 
-onward torchrun runs the loop of torchrun, without its checkpoints.
+The systems onward-torchrun and ddp run the loop of torchrun, without its checkpoints.
 
     goodput_train.py SYSTEM DIRECTORY STEP_S START_S SILENCE_S
 
