@@ -366,6 +366,8 @@ fuzzed_train_sources = src/apps/train/base/config_keys.c src/apps/train/base/con
 fuzzed_runtime_sources = src/runtime/partner/partner_receive.c src/runtime/partner/partner_wire.c
 
 fuzzed_launch_sources = src/apps/farm/commands/farm_input.c src/apps/farm/commands/farm_reader.c \
+	src/apps/farm/commands/shell_scan.c src/apps/farm/commands/shell_scripts.c \
+	src/apps/farm/commands/shell_values.c src/apps/farm/commands/shell_word.c \
 	src/apps/farm/commands/farm_template.c src/launch/hosts/hosts.c src/host/rank/ranks.c
 
 # Each fuzzer of tests/fuzz for FUZZ_SECONDS, with clang's libFuzzer and the sanitizers.
