@@ -99,7 +99,7 @@ EXTRA_DIST += bench/trainers.py bench/trainers_train.py
 
 # An unchanged script under onward torchrun; see doc/users/reference/bench.md.
 EXTRA_DIST += bench/scripts.py bench/scripts_start.py bench/scripts_train.py bench/large.py bench/large_train.py
-EXTRA_DIST += bench/scripts_whole.py bench/scripts_workloads.py
+EXTRA_DIST += bench/scripts-slurm bench/scripts_whole.py bench/scripts_workloads.py
 
 # What onward adds to a job step; see doc/users/reference/bench.md. It needs root.
 bench-job-steps: all
