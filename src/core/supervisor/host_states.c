@@ -48,6 +48,8 @@ static const double steady_s = 30, longest_retry_s = 640;
 /* A restart waits so long for hosts that an earlier incarnation had lost. */
 static const double lost_hosts_s = 0.5;
 static const double confirmation_s = 0.25;
+/* A host that was left out for a dead link keeps its resident programs so long. */
+static const double repair_s = 600;
 
 const char *supervisor_host_state_name(enum host_state state)
 {
@@ -150,13 +152,21 @@ void host_states_sweep(struct supervisor *s)
             order(s, DO_SWEEP, host, 0, s->changeover.has_standby);
 }
 
+/* The programs of such a host are sound, and need no second start if the link is mended soon. */
+static bool awaits_repair(const struct supervisor *s, const struct supervised_host *host)
+{
+    return host->standing == STANDING_DRAINED && host->share == 0 && host->programs > 0 &&
+           s->policy.is_resident && host->daemon_lost_s > 0 &&
+           s->now_s - host->daemon_lost_s < repair_s;
+}
+
 void host_states_run_programs(struct supervisor *s, bool next)
 {
     for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         uint32_t count = next && host->next_share > host->share ? host->next_share : host->share;
         count = s->policy.is_resident ? count : 0;
         /* An order for the same count still replaces programs whose members were drained. */
-        if (supervisor_host_answers(host) &&
+        if (supervisor_host_answers(host) && !awaits_repair(s, host) &&
             (count != host->programs || (count > 0 && host->next_share > 0))) {
             host->programs = count;
             order(s, DO_PROGRAMS, host, count, false);
@@ -169,7 +179,8 @@ void host_states_end_unused_programs(struct supervisor *s)
 {
     for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         if (!supervisor_host_answers(host) || host->programs <= host->share ||
-            host->state == HOST_SWEEPING || s->now_s - host->since_s < s->policy.detect_s)
+            awaits_repair(s, host) || host->state == HOST_SWEEPING ||
+            s->now_s - host->since_s < s->policy.detect_s)
             continue;
         host->programs = host->share;
         order(s, DO_PROGRAMS, host, host->share, false);
@@ -181,8 +192,8 @@ void host_states_use(struct supervisor *s)
     for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         host->share = host->next_share;
         host->has_copies |= host->share > 0;
-        if (host->share > 0)
-            fire(s, host, USE);
+        if (host->share > 0 && fire(s, host, USE))
+            host->daemon_lost_s = 0;
         if (host->share == 0 && host->standing == STANDING_UNLISTED)
             host->standing = STANDING_RETIRED;
     }
@@ -401,7 +412,8 @@ static bool is_due(const struct supervisor *s, const struct supervised_host *hos
 /* An unused host keeps its copies until the first lineup, which may still restore from them. */
 static void let_go(struct supervisor *s, struct supervised_host *host)
 {
-    if (s->state != TASK_RUNNING || !s->run.progress.has_lineup || host->share > 0)
+    if (s->state != TASK_RUNNING || !s->run.progress.has_lineup || host->share > 0 ||
+        awaits_repair(s, host))
         return;
     if (host->state == HOST_IDLE)
         part(s, host);
