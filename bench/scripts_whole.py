@@ -45,6 +45,7 @@ class Moment(NamedTuple):
     wall_s: float
     processor_s: float
     peak_mb: float
+    yardstick_s: float
 
 
 def prepare(workload: str, count: int, folder: pathlib.Path) -> None:
@@ -72,10 +73,10 @@ def run(command: List[str], workload: str, count: int) -> Tuple[Dict[str, Moment
         folder, most_mb = pathlib.Path(name).resolve(), 0.0
         shutil.copy(SCRIPT, folder)
         prepare(workload, count, folder)
-        moments = {"command": Moment(time.time(), 0, 0)}
+        moments = {"command": Moment(time.time(), 0, 0, 0)}
         with open(folder / "output", "w") as output, \
-                subprocess.Popen(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=output,
-                                 stderr=output) as job:
+                subprocess.Popen(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                                 env={**os.environ, "ONWARD_DIR": f"{folder}/onward-runs"}) as job:
             while job.poll() is None:
                 most_mb = max(most_mb, measure_disk_mb(folder / "onward-runs"))
                 if time.time() > moments["command"].wall_s + LIMIT_S:
@@ -84,7 +85,8 @@ def run(command: List[str], workload: str, count: int) -> Tuple[Dict[str, Moment
         text = (folder / "output").read_text(errors="replace")
         for words in (line.split() for line in text.splitlines() if line.startswith("bench ")):
             moments.setdefault(words[1], Moment(*map(float, words[2:])))
-        if job.returncode != 0 or "again" not in moments or "warning" in text or "once more" in text:
+        has_warned = "warning" in text.partition("bench kill")[0]  # The kill may interrupt a checkpoint.
+        if job.returncode != 0 or "again" not in moments or has_warned or "once more" in text:
             sys.exit(f"{' '.join(command)} has not gone well:\n{text[-4000:]}")
         return moments, most_mb, measure_disk_mb(folder / "onward-runs")
 
@@ -100,11 +102,12 @@ def measure(options: argparse.Namespace, workload: str, scale: int) -> List[str]
         return float(getattr(moments[end], clock) - getattr(moments[begin], clock))
 
     def ratio(*between: str) -> str:
-        return f"{span(own, *between) / span(plain, *between):.2f}"
+        own_length, plain_length = (span(each, *between) / span(each, *between, "yardstick_s") - 1
+                                    for each in (own, plain))
+        return f"{own_length / plain_length:.2f}"
 
     return [text.format(count), f"{1000 * span(plain, 'first', 'last') / (options.steps - 2):.0f}",
-            ratio("first", "last"), ratio("first", "last", "processor_s"),
-            ratio("half", "last", "processor_s"),
+            ratio("first", "last"), ratio("half", "last"),
             f"{span(own, 'command', 'first'):.1f} / {span(plain, 'command', 'first'):.1f}",
             f"{span(own, 'kill', 'again'):.1f}", f"{own['last'].peak_mb / plain['last'].peak_mb:.2f}",
             f"{most_mb:.0f} / {last_mb:.0f}"]
@@ -120,8 +123,8 @@ def main() -> None:
     options = parser.parse_intermixed_args()
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     os.environ.update(OMP_NUM_THREADS="1", PATH=f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}")
-    print("| the script | plain step, ms | steps | processor | second half | setup, s | pause, s | memory "
-          "| disk, MB |\n|" + " --- |" * 9)
+    print("| the script | plain step, ms | steps | second half | setup, s | pause, s | memory "
+          "| disk, MB |\n|" + " --- |" * 8)
     for workload in options.workloads:
         for scale in options.scale or (1, 10):
             print(f"| {' | '.join(measure(options, workload, scale))} |", flush=True)

@@ -20,16 +20,23 @@ import torch
 WORKLOAD, SCALE, STEPS = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 BATCH, WIDTH, EPOCH_STEPS = 256, 768, 50
 FEATURES = 64
+LEFT, RIGHT = torch.ones(BATCH, WIDTH), torch.ones(WIDTH, WIDTH // 2)
+yardstick_s = 0.0
 
 
 def tell(event: str) -> None:
     """After a restore, a script's time.time() leaves out the pause that is to be measured."""
     print("bench", event, time.clock_gettime(time.CLOCK_REALTIME),
           time.clock_gettime(time.CLOCK_PROCESS_CPUTIME_ID),
-          resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024, flush=True)
+          resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024, yardstick_s, flush=True)
 
 
 def note(step: int) -> None:
+    """The speed of a virtual core varies by a half. One product in each step shows its present speed."""
+    global yardstick_s
+    begin_s = time.clock_gettime(time.CLOCK_THREAD_CPUTIME_ID)
+    torch.mm(LEFT, RIGHT)
+    yardstick_s += time.clock_gettime(time.CLOCK_THREAD_CPUTIME_ID) - begin_s
     if step == STEPS + 1 and "kill" in sys.argv and not os.path.exists("killed"):
         tell("kill")
         open("killed", "w").close()
