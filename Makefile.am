@@ -47,7 +47,6 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/ranks.md \
 	doc/developers/recipes.md \
 	doc/developers/scale.md \
-	doc/developers/returns.svg \
 	doc/developers/scripts.md \
 	doc/developers/variables.md \
 	doc/developers/slow.md \
