@@ -647,6 +647,8 @@ void job_step_conclude(struct job_step *step)
                               "ONWARD_STATE, so onward has saved nothing");
     result->cannot_go_on |=
         step->start_count > 0 && lacks_state(step) && step_repeat_is_barred(step);
+    if (step->start_count > 0 && strcmp(result->state, "complete") == 0)
+        step_repeat_forget_rows(step);
     if (strcmp(result->state, "failed") != 0)
         return;
     result->program_status = step->exit_status ? step->exit_status : result->program_status;

@@ -98,6 +98,16 @@ int step_repeat_allow(const struct job_step *step, struct error *error)
                : code;
 }
 
+void step_repeat_forget_rows(const struct job_step *step)
+{
+    DIR *folder = opendir(step->start.folder);
+    for (const struct dirent *mark; folder && (mark = readdir(folder));)
+        if (begins_with(mark->d_name, JOB_STEP_APPENDED))
+            unlinkat(dirfd(folder), mark->d_name, 0);
+    if (folder)
+        closedir(folder);
+}
+
 void step_repeat_drop_doubt(const struct job_step *step)
 {
     char path[PATH_MAX];

@@ -12,6 +12,8 @@
 int step_repeat_allow(const struct job_step *step, struct error *error);
 /* Whether no later allocation could run the step, whatever the job script does before it. */
 bool step_repeat_is_barred(const struct job_step *step);
+/* The step is complete. Whoever runs it again gets what the plain command would write. */
+void step_repeat_forget_rows(const struct job_step *step);
 /* The step has turned out to train, so only its setup has run twice. */
 void step_repeat_drop_doubt(const struct job_step *step);
 
