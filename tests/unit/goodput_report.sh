@@ -18,7 +18,7 @@ for round in 2 3 4; do
     { echo 'start 0 7'; steps 1 10 0 4 0 0; steps 11 20 $round 3 10 0; steps 21 30 4 4 10 0; } >$run/n0.steps
     { steps 1 10 0 4 0 0; echo 'start 12 8'; steps 27 30 4.1 4 10 1; } >$run/n1.steps
     steps 29 40 10 4 10 0 >$run/n2.steps
-    echo '{"system": "torchft", "step_s": 1, "begin": 5, "end": 58, "faults": [{"kind": "kill", "time": 10.2, "back": 10.2},
+    echo '{"system": "torchft", "step_s": 1, "start_s": 10, "begin": 5, "end": 58, "faults": [{"kind": "kill", "time": 10.2, "back": 10.2},
         {"kind": "crash", "time": 34.5, "back": 36}, {"kind": "power", "time": 50.7, "back": 52}, {"kind": "hang", "time": 56, "back": 56}]}' >$run/run.json
 done
 PYTHONUTF8=1 python3 -B "$report" . >table
@@ -39,6 +39,12 @@ diff - table <<END
 END
 grep -q '>2 wrong steps kept<' goodput.svg
 grep -q '>14.8 s<' returns.svg # Step 21 is the first of four workers after the kill.
+
+# Hosts are down for 2.8 s, and four programs start in 10 s each. That is a fifth of what four hosts do in 53 s.
+mkdir 2/ddp
+steps 1 60 0 4 0 0 >2/ddp/n0.steps
+echo '{"system": "ddp", "step_s": 1, "start_s": 10, "begin": 5, "end": 58, "faults": []}' >2/ddp/run.json
+PYTHONUTF8=1 python3 -B "$report" . | grep -q "^| the floor's goodput, % | 80 |$"
 
 # Steps of twice their sleep halve the goodput, and a line says so.
 sed -i 's/"step_s": 1/"step_s": 0.5/' ./*/torchft/run.json
