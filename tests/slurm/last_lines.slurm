@@ -9,8 +9,9 @@ cat >"$work/prints" <<'END'
 [ "$SLURM_PROCID" = 0 ] || { hostname >other; exec sleep 600; }
 while number=$((number + 1)); do echo "line $number"; echo "line $number" >>printed; sleep 0.001; done
 END
+# Without --requeue, a command that has appended to a file does not run again.
 submit lines -N 3 --no-kill <<END
-cd '$work' && onward srun --task lines -N 2 -n 2 sh prints
+cd '$work' && onward srun --requeue --task lines -N 2 -n 2 sh prints
 END
 await 120 test -s "$work/other" -a -s "$work/printed"
 # A line whose nodes onward has not found yet would take the job back to the queue.
