@@ -27,9 +27,7 @@ verb 0 gc --dry-run; says 'task over, which is complete: 2 old checkpoints'
 says "3.0 MB  $work/memory on this host: copies of 1 task, complete or removed"; silent_about goes-on
 verb 2 gc; says 'nothing was removed; --yes'
 [ "$(steps over)" = 'step-00000010.h5 step-00000020.h5 step-00000030.h5' ] && [ -e "$copies" ] || fail "removed without a yes"
-verb 0 gc --yes; says "3.0 MB  $work/memory on this host"
-# The total also has what the user's other tasks have left in /dev/shm.
-if grep -q ' /dev/shm on this host' "$work/out" "$work/err"; then says '^removed [0-9.]* [MG]B'; else says '^removed 3.0 MB'; fi
+verb 0 gc --yes; says '^removed 3.0 MB'
 [ "$(steps over)" = step-00000030.h5 ] || fail "left: $(steps over)"
 [ "$(steps goes-on)" = 'step-00000010.h5 step-00000020.h5' ] || fail "a task that can go on lost a checkpoint"
 [ ! -e "$copies" ] || fail "the copies are there still"
