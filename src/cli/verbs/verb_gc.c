@@ -229,7 +229,8 @@ static int gc_main(int argc, char **argv)
     options_parse(&gc_argp, "onward gc", argc, argv, &input);
     if (rundir_base(input.directory, gc.base, sizeof gc.base, &error) != ONWARD_OK)
         return say_error(&error);
-    note_local_directory(&gc, "/dev/shm");
+    const char *local = getenv("ONWARD_LOCAL_DIR");
+    note_local_directory(&gc, local && *local ? local : "/dev/shm");
     int exit_code = look(&gc, false);
     if (gc.items == 0)
         printf("nothing to remove\n");

@@ -23,6 +23,8 @@ mkdir -p "$copies" && chmod 700 "$work/memory/onward-$(id -u)" "$copies"
 head -c 3000000 /dev/zero >"$copies/i1.XYZ.state"
 ln -s "$(stat -c %D "$work"):$work/gone" "$copies.home"
 
+# The default place is the test's own, since /dev/shm holds the copies of other tests.
+export ONWARD_LOCAL_DIR="$work/default"
 verb 0 gc --dry-run; says 'task over, which is complete: 2 old checkpoints'
 says "3.0 MB  $work/memory on this host: copies of 1 task, complete or removed"; silent_about goes-on
 verb 2 gc; says 'nothing was removed; --yes'
@@ -32,6 +34,13 @@ verb 0 gc --yes; says '^removed 3.0 MB'
 [ "$(steps goes-on)" = 'step-00000010.h5 step-00000020.h5' ] || fail "a task that can go on lost a checkpoint"
 [ ! -e "$copies" ] || fail "the copies are there still"
 verb 0 gc --yes; says 'nothing to remove'
+# No task names the default place.
+copies=$ONWARD_LOCAL_DIR/onward-$(id -u)/gone.0000000000000002
+mkdir -p "$copies" && chmod 700 "$ONWARD_LOCAL_DIR/onward-$(id -u)" "$copies"
+head -c 2000000 /dev/zero >"$copies/i1.XYZ.state"
+ln -s "$(stat -c %D "$work"):$work/gone" "$copies.home"
+verb 0 gc --yes; says '^removed 2.0 MB'
+unset ONWARD_LOCAL_DIR
 
 head -c 5000000 /dev/zero >"$work/goes-on/large"
 verb 0 status; says 'TASK .* DISK  MEMORY$'; says '^goes-on .* 5\.[0-9] MB  *0 B$'
