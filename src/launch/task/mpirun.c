@@ -122,10 +122,13 @@ const char *mpirun_lost_host(const struct mpirun *mpirun)
     return *name ? name : NULL;
 }
 
+/* The name goes where mpirun_lost_host() looks first. The restart kills the daemons of healthy
+ * hosts, and mpirun may still report one of those. */
 void mpirun_note_lost_host(struct mpirun *mpirun, const char *name)
 {
+    struct output *first = &mpirun->error_output;
     if (!mpirun_lost_host(mpirun))
-        snprintf(mpirun->output.lost_host, sizeof mpirun->output.lost_host, "%s", name);
+        snprintf(first->lost_host, sizeof first->lost_host, "%s", name);
 }
 
 static bool is_in_tail(const char *path, const char *text)
