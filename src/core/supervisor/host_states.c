@@ -255,6 +255,15 @@ static bool is_overdue(const struct supervisor *s, const struct supervised_host 
     }
 }
 
+/* A host that has just gone often comes back soon, so the pause is a share of its absence. Attempts
+ * take the launcher's cores, so many lost hosts lengthen it. */
+static double early_retry_s(const struct supervisor *s, const struct supervised_host *host)
+{
+    static const double share = 0.125, for_each_host_s = 0.25;
+    return later(share * (s->now_s - host->lost_s),
+                 for_each_host_s * (1 + host_states_count(s, HOST_LOST)));
+}
+
 static void plan_retry(const struct supervisor *s, struct supervised_host *host, bool had_keeper)
 {
     double back_s = host->state == HOST_WORKING ? host->since_s : host->reached_s;
@@ -263,7 +272,11 @@ static void plan_retry(const struct supervisor *s, struct supervised_host *host,
     double usual_s = costs_steps ? batch_retry_s : usual_retry_s;
     if (had_keeper && !is_flapping)
         host->retry_s = 0;
-    host->retry_at_s = s->now_s + host->retry_s;
+    if (had_keeper)
+        host->lost_s = s->now_s;
+    bool is_early = !had_keeper && host->lost_s > 0 && !s->policy.by_batch &&
+                    early_retry_s(s, host) < host->retry_s;
+    host->retry_at_s = s->now_s + (is_early ? early_retry_s(s, host) : host->retry_s);
     if (costs_steps)
         host->retry_at_s = later(host->retry_at_s, s->now_s + batch_retry_s);
     double most_s = is_flapping ? longest_retry_s : later(usual_s, host->retry_s);

@@ -294,6 +294,7 @@ struct supervised_host {
     double since_s, heard_s;     /* when the state began, and when the keeper last spoke */
     double daemon_lost_s;        /* the time of SUPERVISOR_DAEMON_LOST */
     double reached_s;            /* when the keeper first answered */
+    double lost_s;               /* when it last lost a keeper; 0: never */
     double retry_at_s, retry_s;  /* when to reach a lost host again, and the pause after that */
 };
 

@@ -408,6 +408,26 @@ START_TEST(a_returning_host_starts_its_programs_while_more_changes_may_come)
 }
 END_TEST
 
+/* Each attempt fails at once, as it does while the host boots. */
+START_TEST(the_pause_between_attempts_is_an_eighth_of_a_hosts_absence)
+{
+    policy.outlives_hosts = true;
+    run_with(4);
+    while (now_s < 1060)
+        turn();
+    report((struct task_progress){.members = SLOTS});
+    is_silent[1] = true;
+    tell(SUPERVISOR_HOST_FAILED, 1, false);
+    double lost_s = now_s;
+    for (wait_for(DO_REACH); now_s < lost_s + 200;) {
+        double share_s = (now_s - lost_s) / 8;
+        double expected_s = share_s < 0.25 ? 0.25 : share_s > 10 ? 10 : share_s;
+        tell(SUPERVISOR_HOST_FAILED, 1, false);
+        ck_assert_double_eq_tol(wait_for(DO_REACH), expected_s, turn_s);
+    }
+}
+END_TEST
+
 START_TEST(a_host_with_shards_leaves_only_behind_a_checkpoint)
 {
     policy.is_resident = true;
@@ -460,6 +480,7 @@ int main(void)
     tcase_add_test(tests, a_request_to_yield_is_withdrawn_and_repeated);
     tcase_add_test(tests, three_failed_standbys_lead_to_a_plain_restart);
     tcase_add_test(tests, a_returning_host_starts_its_programs_while_more_changes_may_come);
+    tcase_add_test(tests, the_pause_between_attempts_is_an_eighth_of_a_hosts_absence);
     tcase_add_loop_test(tests, a_host_with_shards_leaves_only_behind_a_checkpoint, 0, 2);
     tcase_add_test(tests, the_task_waits_600_s_for_the_workers_that_its_program_needs);
     suite_add_tcase(suite, tests);
