@@ -2,8 +2,8 @@
  *
  * Open MPI prints help messages between two lines of 74 dashes. Such a block is dropped if it
  * contains one of block_words. A single line is dropped if it starts with one of line_beginnings,
- * or if one of line_words follows "[host:pid]". The report of an abort for a dead peer's socket is
- * dropped too. In doubt a line is shown, because hiding the program's output would be worse. */
+ * or if one of line_words follows "[host:pid]". The reports of aborts that only follow from a loss
+ * are dropped too. In doubt a line is shown, because hiding the program's output would be worse. */
 #include "launch/follow/noise.h"
 
 #include <stdio.h>
@@ -91,6 +91,24 @@ static bool is_of_closed_socket(struct noise *noise, const char *line)
     return is_part;
 }
 
+/* A process that the others have left out, as behind a dead link, aborts with a backtrace. Its
+ * lines look like those of a real crash, so they are told apart by their "[host:pid]". */
+static bool is_of_left_out(struct noise *noise, const char *line)
+{
+    size_t bytes = strcspn(line, "]") + 1, used = strlen(noise->left_out);
+    if (line[0] != '[' || !line[bytes - 1] || bytes >= sizeof noise->left_out)
+        return false;
+    if (strstr(line, "ompi_proc_mark_as_failed: I have been reported dead")) {
+        used = used + bytes < sizeof noise->left_out ? used : 0;
+        snprintf(noise->left_out + used, bytes + 1, "%s", line);
+        return true;
+    }
+    char *known = memmem(noise->left_out, used, line, bytes);
+    if (known && strstr(line, "*** End of error message ***"))
+        memmove(known, known + bytes, strlen(known + bytes) + 1);
+    return known != NULL;
+}
+
 bool noise_lost_host(const char *line, char *host, size_t host_bytes)
 {
     static const char daemon[] = "Remote daemon:", place[] = " on node ";
@@ -151,7 +169,7 @@ void noise_line(struct noise *noise, const char *line, size_t bytes,
     noise->empty_follows = false;
     if (is_dashed(line, bytes))
         hold(noise, line, bytes);
-    else if (is_of_closed_socket(noise, line) || is_noise(line))
+    else if (is_of_closed_socket(noise, line) || is_of_left_out(noise, line) || is_noise(line))
         noise->empty_follows = !strncmp(line, "NBC_", 4); /* libnbc adds an empty line */
     else if (!belongs && (*line || bytes == 0))           /* mpirun ends a message with a NUL */
         show(context, line, bytes);

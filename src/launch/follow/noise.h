@@ -15,6 +15,7 @@ struct noise {
     size_t block_bytes;     /* 0: outside of a block */
     bool empty_follows;     /* the dropped message ends with an empty line */
     bool has_closed_socket; /* inside the report of an abort for a dead peer's socket */
+    char left_out[1024];    /* the "[host:pid]" of each process whose abort is being dropped */
 };
 
 /* Filters one line, given without its newline. Calls `show` for each line or held block that is not

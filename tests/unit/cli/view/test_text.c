@@ -220,6 +220,12 @@ static const struct {
     {"[n1:0] *** An error occurred in Socket closed\n[n1:0] *** Unknown error\nb\n"
      "[n1:0] ***    and MPI will try to terminate your MPI job as well)\n[n1:0] *** Signal\n",
      "b\n[n1:0] *** Signal\n"},
+    {"[n1:7] [[1,1],3] ompi_proc_mark_as_failed: I have been reported dead by someone else.\n"
+     "[n1:8] [[1,1],4] ompi_proc_mark_as_failed: I have been reported dead by someone else.\n"
+     "[n1:7] Signal: Aborted (6)\n[n1:77] Signal: Aborted (6)\n[n1:7] *** End of error message "
+     "***\n"
+     "[n1:8] [ 0] libc.so.6\n[n1:7] Signal: Bus error (7)\n",
+     "[n1:77] Signal: Aborted (6)\n[n1:7] Signal: Bus error (7)\n"},
     {"[n1:0] *** An error occurred in MPI_Send\n[n1:0] *** MPI_ERR_RANK\n",
      "[n1:0] *** An error occurred in MPI_Send\n[n1:0] *** MPI_ERR_RANK\n"},
     {"[info] PMIx is nice: said the program\n", "[info] PMIx is nice: said the program\n"},
