@@ -116,7 +116,7 @@ class Run:
         return float(undisturbed_percent * (1 - missing_s / whole_s))
 
     def repeated(self) -> int:
-        return sum(max(0, a.number + 1 - b.number) for a, b in zip(self.steps, self.steps[1:]))
+        return len(self.steps) - len({step.number for step in self.steps})
 
     def left_out(self) -> int:
         return HOSTS * (self.steps[-1].number - self.steps[0].number) - self.batches()
