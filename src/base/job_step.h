@@ -18,6 +18,8 @@
 /* The word behind onward's entry in the command of each Python. */
 #define JOB_STEP_OPTION "--job-step"
 #define JOB_STEP_MPIRUN "mpirun" /* the launcher of launch/job_step/step_mpirun.h */
+/* The line of such a step has this variable if --min allows fewer ranks than -n. */
+#define JOB_STEP_MIN_RANKS_VARIABLE "ONWARD_MIN_RANKS"
 
 /* The launcher sets these for the processes of a job step, and for the members of onward torchrun.
  */

@@ -372,6 +372,11 @@ static struct task_record make_step_record(struct run_input *input)
         texts_add(&line, "-n");
         texts_add(&line, "%u", launch->workers);
     }
+    if (launch->min_workers > 0) {
+        char *pair =
+            line_format(&input->line, JOB_STEP_MIN_RANKS_VARIABLE "=%u", launch->min_workers);
+        record_variable(&input->line, pair);
+    }
     texts_add_all(&line, input->line.recorded.at);
     texts_add(&line, "--");
     texts_add_all(&line, input->line.programs.at);

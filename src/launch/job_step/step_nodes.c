@@ -1,9 +1,11 @@
 /* step_nodes.c - see step_nodes.h. */
 #include "launch/job_step/step_nodes.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/job_step.h"
 #include "launch/batch/job_script.h"
 #include "launch/job_step/line_options.h"
 #include "launch/job_step/step_environment.h"
@@ -107,8 +109,17 @@ static void regain_full_size(struct step_record *record)
     record->full.node_count = record->full.task_count = 0;
 }
 
-/* Each node keeps its number of ranks. With less than half of the nodes, the queue is the better
- * way. */
+/* Under srun, the queue is the better way with less than half of the nodes. */
+static bool are_enough(const struct job_step *step, uint32_t node_count, uint32_t task_count)
+{
+    if (!step->settings->mpirun)
+        return 2 * node_count >= step->record.layout.node_count;
+    const char *least =
+        texts_get(&step->settings->mpirun->line.variables, JOB_STEP_MIN_RANKS_VARIABLE);
+    return least && task_count >= strtoul(least, NULL, 10);
+}
+
+/* Each node keeps its number of ranks. */
 static bool shrink(struct job_step *step)
 {
     struct step_record *record = &step->record;
@@ -120,7 +131,7 @@ static bool shrink(struct job_step *step)
     uint32_t task_count =
         (uint32_t)((uint64_t)layout->task_count * node_count / layout->node_count);
     if (!recipe_use_says(&step->recipe.run.use, "shrinks") || task_count == 0 ||
-        2 * node_count < layout->node_count || node_count == step->nodes.failed_count)
+        !are_enough(step, node_count, task_count) || node_count == step->nodes.failed_count)
         return false;
     task_say(step->task,
              "onward: the job has no spare, so the code goes on with %u of its %u ranks, which "
