@@ -3,6 +3,7 @@ import copy
 import io
 import itertools
 import random
+from types import SimpleNamespace
 
 import pytest
 
@@ -14,6 +15,7 @@ import onward  # noqa: E402
 from onward.sharded import first_values, kernels, operations, private  # noqa: E402
 from onward.sharded.cut import Cut  # noqa: E402
 from onward.sharded.journal import Journal  # noqa: E402
+from onward.sharded.mirroring import Verifier  # noqa: E402
 
 
 def make_model():
@@ -243,3 +245,19 @@ def test_an_optimizer_may_take_views(make):
         model = sharded(task, make_model()) if kind == "fsdp" else make_model()
         results.append(train(task, model, make([model[0].weight, model[2].weight], lr=0.02)))
     torch.testing.assert_close(results[1:], results[:1] * 2, atol=1e-3, rtol=0)
+
+
+@pytest.mark.parametrize("checks, is_doubt", [([[1]], True), ([[], [0, 1]], True), ([[0, 1], [0, 1]], False)])
+def test_a_mirror_that_differs_is_a_doubt_unless_all_always_do(tmp_path, checks, is_doubt):
+    warnings = []
+    runtime = SimpleNamespace(setting=lambda _name: "auto", verify_every_steps=lambda _steps: 1,
+                              is_launched=True, directory=str(tmp_path), warn=warnings.append)
+    state = SimpleNamespace(
+        member=SimpleNamespace(step=0, runtime=runtime), cut=SimpleNamespace(size=2, holders=[[0, 1], [1, 0]]),
+        collectives=SimpleNamespace(meetings=SimpleNamespace(rank=0), in_round=lambda own, _length: own()))
+    verifier = Verifier(state, runtime)
+    for differing in checks:
+        state.member.step += 1
+        verifier.check_mirrors(SimpleNamespace(find_differing=lambda: differing))
+    assert "made different bits of shard 1" in warnings[-1]
+    assert (tmp_path / "doubt.txt").exists() == is_doubt

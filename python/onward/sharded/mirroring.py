@@ -8,6 +8,7 @@ from typing import Dict, List
 
 import torch
 
+from .._runtime import doubt_file
 from .._runtime.runtime import Runtime
 from .._torch.transfer import Transfer, as_bytes
 from .shards import Cell, Shards
@@ -76,12 +77,16 @@ class Verifier:
         step = self._state.member.step
         return 0 < self._every_steps <= step and step % self._every_steps == 0
 
-    def _report(self, text: str) -> None:
-        """A difference without a culprit may be harmless, as with a GPU's kernels. So `auto' only warns."""
+    def _report(self, text: str, is_doubt: bool) -> None:
+        """With `auto' the training goes on. A doubt keeps it from ending with status 0."""
+        runtime = self._state.member.runtime
         if self._is_asked_for:
             raise RuntimeError(f"--verify: {text}")
-        if self._state.collectives.meetings.rank == 0:
-            self._state.member.runtime.warn(f"--verify: {text}")
+        if self._state.collectives.meetings.rank != 0:
+            return
+        if is_doubt and runtime.is_launched:
+            doubt_file.write(runtime.directory, f"--verify: {text}")
+        runtime.warn(f"--verify: {text}")
 
     def check_mirrors(self, mirroring: Mirroring) -> None:
         """Each partner repeats the optimizer's step on its mirror, and compares with the owner's rows."""
@@ -91,10 +96,12 @@ class Verifier:
         differing = mirroring.find_differing()
         counts = state.collectives.in_round(lambda: [each in differing for each in range(state.cut.size)],
                                             state.cut.size)
+        # An optimizer that is not deterministic differs in every shard, from the first check on.
+        is_doubt = self._verified_step > 0 or not all(counts)
         for shard in (shard for shard, count in enumerate(counts) if count):
             workers = " and ".join(map(str, state.cut.holders[shard]))
             self._report(f"workers {workers} made different bits of shard {shard} before step "
                          f"{state.member.step}; expected the same. Check their hosts, and resume from step "
-                         f"{self._verified_step} or earlier")
+                         f"{self._verified_step} or earlier", is_doubt)
         if not any(counts):
             self._verified_step = state.member.step
