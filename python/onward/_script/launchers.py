@@ -84,7 +84,7 @@ def _deepspeed(line: _Line, words: List[str]) -> None:
     given = runner.parse_args(words)
     for name in ("autotuning", "elastic_training", "bind_cores_to_rank", "no_ssh"):
         if getattr(given, name, None):
-            sys.exit(f"onward: deepspeed --{name}: onward lacks this option; expected a line without it")
+            sys.exit(f"onward: deepspeed --{name}: onward lacks this option; expected a command without it")
     devices = _find_devices(given, runner, get_accelerator())
     first = next(iter(devices.values()))
     if not first or any(each != first for each in devices.values()):

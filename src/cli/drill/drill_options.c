@@ -179,9 +179,10 @@ static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL
 static const struct argp drill_argp = {
     .options = table,
     .parser = parse_drill,
-    .args_doc = "TASK\ntorchrun ARGUMENT...\nmpirun ARGUMENT...",
+    .args_doc = "TASK\nVERB ARGUMENT...",
     .doc = "Lets random faults happen to a running TASK, and says what each of them cost. With "
-           "torchrun or mpirun, shows whether that program comes back right.",
+           "a VERB such as srun, mpirun, python or torchrun, shows whether that program comes "
+           "back right.",
     .children = children,
 };
 

@@ -85,7 +85,7 @@ static void check_absent(int key, const char *text)
     while (option->key != key)
         option++;
     if (!is_one_of(text, defaults))
-        torchrun_refuse("--%s: onward lacks this option of torchrun: expected a line without it",
+        torchrun_refuse("--%s: onward lacks this option of torchrun: expected a command without it",
                         option->name);
 }
 

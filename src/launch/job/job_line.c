@@ -433,7 +433,7 @@ static int begin_task(struct search *search, struct error *error)
         say("warning: task %s is new, and begins at step 0: %s", task, search->reason);
     else if (decision.line.book.continues)
         say("task %s is new, and begins at step 0: no earlier start of the job has reached this "
-            "line",
+            "command",
             task);
     return code;
 }
