@@ -212,6 +212,7 @@ enum change plan_find_change(struct supervisor *s)
     struct refill *refill = &s->refill;
     uint32_t missing = count_beyond_spawns(s);
     double ran_s = s->now_s - s->run.begun_s, wait_s = refill_wait_s(refill, ran_s);
+    wait_s /= s->policy.refills_soon ? SOONER : 1;
     refill->is_asked &= plan_lacks_hosts(s);
     refill->since_s = !plan_lacks_hosts(s) ? 0 : refill->since_s > 0 ? refill->since_s : s->now_s;
     if (has_leaving_host(s))
@@ -223,7 +224,6 @@ enum change plan_find_change(struct supervisor *s)
         (is_urgent || ran_s > wait_s))
         return CHANGE_HOSTS_COME;
     bool refills = s->run.progress.cannot_spawn && (refill->is_asked || s->policy.refills);
-    wait_s /= s->policy.refills_soon ? SOONER : 1;
     return refills && (is_urgent || s->now_s - refill->since_s > wait_s) ? CHANGE_REFILL
                                                                          : CHANGE_NONE;
 }

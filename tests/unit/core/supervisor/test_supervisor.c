@@ -408,6 +408,22 @@ START_TEST(a_returning_host_starts_its_programs_while_more_changes_may_come)
 }
 END_TEST
 
+START_TEST(a_task_that_stands_still_takes_a_host_back_a_tenth_as_late)
+{
+    policy.takes_back = is_silent[1] = true;
+    policy.refills_soon = _i;
+    begin();
+    wait_for(DO_START);
+    report((struct task_progress){.members = SLOTS});
+    double begun_s = now_s;
+    wait_for(DO_REACH);
+    is_silent[1] = false;
+    tell(SUPERVISOR_HOST_ANSWERED, 1, false);
+    wait_for(DO_ASK_YIELD);
+    ck_assert_double_eq_tol(now_s - begun_s, _i ? 1 : 10, 2);
+}
+END_TEST
+
 /* Each attempt fails at once, as it does while the host boots. */
 START_TEST(the_pause_between_attempts_is_an_eighth_of_a_hosts_absence)
 {
@@ -480,6 +496,7 @@ int main(void)
     tcase_add_test(tests, a_request_to_yield_is_withdrawn_and_repeated);
     tcase_add_test(tests, three_failed_standbys_lead_to_a_plain_restart);
     tcase_add_test(tests, a_returning_host_starts_its_programs_while_more_changes_may_come);
+    tcase_add_loop_test(tests, a_task_that_stands_still_takes_a_host_back_a_tenth_as_late, 0, 2);
     tcase_add_test(tests, the_pause_between_attempts_is_an_eighth_of_a_hosts_absence);
     tcase_add_loop_test(tests, a_host_with_shards_leaves_only_behind_a_checkpoint, 0, 2);
     tcase_add_test(tests, the_task_waits_600_s_for_the_workers_that_its_program_needs);
