@@ -253,7 +253,8 @@ def test_a_mirror_that_differs_is_a_doubt_unless_all_always_do(tmp_path, checks,
     runtime = SimpleNamespace(setting=lambda _name: "auto", verify_every_steps=lambda _steps: 1,
                               is_launched=True, directory=str(tmp_path), warn=warnings.append)
     state = SimpleNamespace(
-        member=SimpleNamespace(step=0, runtime=runtime), cut=SimpleNamespace(size=2, holders=[[0, 1], [1, 0]]),
+        member=SimpleNamespace(step=0, runtime=runtime),
+        cut=SimpleNamespace(size=2, holders=[[0, 1], [1, 0]]),
         collectives=SimpleNamespace(meetings=SimpleNamespace(rank=0), in_round=lambda own, _length: own()))
     verifier = Verifier(state, runtime)
     for differing in checks:
