@@ -19,17 +19,25 @@
 
 enum { POLL_MS = 100, HEAD_MS = 10, MAX_CALLERS = 32 };
 
-static const int64_t ACCEPT_PAUSE_NS = 10000000;
+static const int64_t ACCEPT_PAUSE_NS = 10000000, OUTDATED_SILENCE_NS = 1000000000;
 
 /* Waits for data and returns the bytes received. Returns 0 on end of stream, error, timeout or
- * partner_end. */
+ * partner_end.
+ *
+ * A host that loses power closes no connection. Its copy would keep the next lineup's copies
+ * waiting until the time limit, so a silent copy of an earlier epoch is given up. */
 static size_t receive_some(const struct partner *partner, int fd, void *bytes, size_t size,
-                           int64_t until_ns)
+                           int64_t epoch, int64_t until_ns)
 {
+    int64_t begin_ns = clock_ns();
     while (!atomic_load(&partner->ended) && clock_ns() < until_ns) {
         struct pollfd poll_fd = {.fd = fd, .events = POLLIN};
-        if (poll(&poll_fd, 1, POLL_MS) <= 0)
+        if (poll(&poll_fd, 1, POLL_MS) <= 0) {
+            if (epoch < atomic_load(&partner->newest_epoch) &&
+                clock_ns() > begin_ns + OUTDATED_SILENCE_NS)
+                return 0;
             continue;
+        }
         ssize_t got = recv(fd, bytes, size, MSG_DONTWAIT);
         if (got >= 0)
             return (size_t)got;
@@ -39,14 +47,16 @@ static size_t receive_some(const struct partner *partner, int fd, void *bytes, s
     return 0;
 }
 
-static bool take_bytes(const struct partner *partner, int fd, int file, uint64_t bytes)
+static bool take_bytes(const struct partner *partner, int fd, int file,
+                       const struct partner_head *head)
 {
+    uint64_t bytes = head->bytes;
     int64_t until_ns = clock_ns() + partner_copy_limit_s(bytes) * 1000000000;
     char *window = malloc(PARTNER_WINDOW_BYTES);
     bool is_fine = window != NULL;
     while (bytes > 0 && is_fine) {
         size_t piece = bytes < PARTNER_WINDOW_BYTES ? (size_t)bytes : PARTNER_WINDOW_BYTES;
-        size_t got = receive_some(partner, fd, window, piece, until_ns);
+        size_t got = receive_some(partner, fd, window, piece, head->id.epoch, until_ns);
         is_fine = got > 0 && write(file, window, got) == (ssize_t)got;
         bytes -= got;
     }
@@ -99,7 +109,7 @@ static bool take_copy(struct partner *partner, int fd, struct partner_head *head
     int file = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (file < 0)
         return false;
-    bool is_whole = take_bytes(partner, fd, file, head->bytes);
+    bool is_whole = take_bytes(partner, fd, file, head);
     close(file);
     is_whole = is_whole && copy_check(temporary) == ONWARD_OK &&
                put_in_place(partner, &id, temporary, path);

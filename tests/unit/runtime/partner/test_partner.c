@@ -203,6 +203,26 @@ static int listen_at(uint32_t host, uint16_t *port, int backlog)
 }
 
 /* A listener with a full queue stands for an address that leads nowhere. */
+/* The sender's host loses power within its copy, and the others go on in a new epoch. */
+START_TEST(a_copy_from_a_lost_host_does_not_block_the_next_epoch)
+{
+    struct partner_head head = {.magic = PARTNER_MAGIC,
+                                .token = address.token,
+                                .bytes = 100000,
+                                .id = sent,
+                                .drop_below = -1};
+    char answer = '?';
+    int fd = connect_there();
+    head.id.epoch--;
+    ck_assert(partner_write(fd, &head, sizeof head));
+    ck_assert_int_eq(read(fd, &answer, 1), 1);
+    ck_assert_int_eq(answer, PARTNER_YES);
+    ck_assert(partner_write(fd, "the first bytes", 15));
+    deliver(-1);
+    close(fd);
+}
+END_TEST
+
 START_TEST(short_steps_do_not_cancel_the_search_for_an_address)
 {
     enum { STEP_US = 100000 };
@@ -306,6 +326,7 @@ int main(void)
     tcase_add_test(all, sizes_that_no_copy_has_are_refused);
     tcase_add_test(all, what_finds_no_room_is_not_begun);
     tcase_add_test(all, who_says_nothing_keeps_nobody_out);
+    tcase_add_test(all, a_copy_from_a_lost_host_does_not_block_the_next_epoch);
     tcase_add_test(all, short_steps_do_not_cancel_the_search_for_an_address);
     tcase_add_test(all, those_who_send_at_once_all_arrive);
     tcase_add_test(all, a_set_of_many_shards_has_arrived_only_with_the_last);
