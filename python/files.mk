@@ -19,6 +19,7 @@ python_files = \
 	python/onward/_runtime/detour.py \
 	python/onward/_runtime/evidence.py \
 	python/onward/_runtime/doubt_file.py \
+	python/onward/_runtime/doubts.py \
 	python/onward/_runtime/failure.py \
 	python/onward/_runtime/first_versions.py \
 	python/onward/_runtime/free_memory.py \
@@ -120,7 +121,6 @@ python_files = \
 	python/onward/_state/tail.py \
 	python/onward/_steps/__init__.py \
 	python/onward/_steps/audit.py \
-	python/onward/_steps/doubts.py \
 	python/onward/_steps/loop.py \
 	python/onward/_steps/notes.py \
 	python/onward/_steps/parcels.py \

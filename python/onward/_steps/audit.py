@@ -16,11 +16,11 @@ import zlib
 from typing import Any, Generator, List, Optional, Sequence, Tuple
 
 from .._runtime import evidence, injected
+from .._runtime.doubts import Doubts
 from .._runtime.member import Member
 from .._sums.summand import Summand
 from .._values import digests
 from . import vote
-from .doubts import Doubts
 from .steps import Steps
 
 Results = List[vote.Result]

@@ -5,13 +5,13 @@ from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, O
 
 from .._ranks.exchange import Exchange, Sent
 from .._runtime import injected
+from .._runtime.doubts import Doubts
 from .._runtime.member import Member, number
 from .._runtime.runtime import Vector, clear
 from .._sums.summand import Summand
 from .._values import cutting, digests, seeds
 from . import notes, parcels
 from .audit import Audit
-from .doubts import Doubts
 from .playing import Stage
 from .steps import Steps
 

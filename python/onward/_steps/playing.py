@@ -4,7 +4,7 @@ from typing import Any, Iterator, List, Optional, Tuple
 
 from .._ranks.exchange import Exchange, Sent
 from .._ranks.world import Rank
-from .doubts import Doubts
+from .._runtime.doubts import Doubts
 
 
 class Stage:

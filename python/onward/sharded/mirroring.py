@@ -8,7 +8,7 @@ from typing import Dict, List
 
 import torch
 
-from .._runtime import doubt_file
+from .._runtime.doubts import Doubts
 from .._runtime.runtime import Runtime
 from .._torch.transfer import Transfer, as_bytes
 from .shards import Cell, Shards
@@ -72,6 +72,7 @@ class Verifier:
         self._state, self._is_asked_for = state, runtime.setting("verify").isdigit()
         self._every_steps = runtime.verify_every_steps(_AUTO_STEPS)
         self._verified_step = 0
+        self._doubts = Doubts(runtime)
 
     def _is_due(self) -> bool:
         step = self._state.member.step
@@ -79,14 +80,11 @@ class Verifier:
 
     def _report(self, text: str, is_doubt: bool) -> None:
         """With `auto' the training goes on. A doubt keeps it from ending with status 0."""
-        runtime = self._state.member.runtime
         if self._is_asked_for:
             raise RuntimeError(f"--verify: {text}")
-        if self._state.collectives.meetings.rank != 0:
-            return
-        if is_doubt and runtime.is_launched:
-            doubt_file.write(runtime.directory, f"--verify: {text}")
-        runtime.warn(f"--verify: {text}")
+        if self._state.collectives.meetings.rank == 0:
+            tell = self._doubts.record if is_doubt else self._doubts.warn
+            tell(f"--verify: {text}")
 
     def check_mirrors(self, mirroring: Mirroring) -> None:
         """Each partner repeats the optimizer's step on its mirror, and compares with the owner's rows."""

@@ -1,8 +1,8 @@
 """Warnings about a training's result. The launcher repeats a recorded one in the task's last line."""
 from typing import Set
 
-from .._runtime import doubt_file
-from .._runtime.runtime import Runtime
+from . import doubt_file
+from .runtime import Runtime
 
 
 class Doubts:
