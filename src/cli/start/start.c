@@ -228,6 +228,18 @@ static void open_viewer(struct task_viewer *viewer, const struct launch_options 
         task_viewer_tell_ranks(viewer, task_record_has_job_step(record));
 }
 
+/* If the task has moved to another launcher, that one decides about the program's files. */
+static void close_files(const struct supervise_result *result, const struct rundir *rundir,
+                        const struct task_record *record)
+{
+    const char *run = rundir_path(rundir), *state = result->has_moved ? "" : result->state;
+    if (!strcmp(state, "failed") && task_record_has_fixed_ranks(record))
+        line_files_try((struct line_call){.action = LINE_FAILED, .run_directory = run});
+    job_outputs_close(result->has_moved);
+    if (!strcmp(state, "complete"))
+        line_files_try((struct line_call){.action = LINE_PRUNE, .run_directory = run});
+}
+
 static int supervise_claimed(const struct launch_options *options, struct rundir *rundir,
                              int64_t incarnation, const struct task_record *record,
                              struct start_paths *paths, struct allotment *allotment,
@@ -276,13 +288,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
         settings.plain = &plain;
     int code = supervise(&settings, &result, error);
     task_viewer_end(&viewer, &result.status);
-    if (!result.has_moved && !strcmp(result.state, "failed") && task_record_has_fixed_ranks(record))
-        line_files_try(
-            (struct line_call){.action = LINE_FAILED, .run_directory = rundir_path(rundir)});
-    job_outputs_close(result.has_moved);
-    if (!result.has_moved && !strcmp(result.state, "complete"))
-        line_files_try(
-            (struct line_call){.action = LINE_PRUNE, .run_directory = rundir_path(rundir)});
+    close_files(&result, rundir, record);
     if (result.has_moved) {
         notify_hand_over(notify);
         return ending_follow(options, &paths->succession, rundir, &result);
