@@ -24,8 +24,8 @@ static const int64_t ACCEPT_PAUSE_NS = 10000000, OUTDATED_SILENCE_NS = 100000000
 /* Waits for data and returns the bytes received. Returns 0 on end of stream, error, timeout or
  * partner_end.
  *
- * A host that loses power closes no connection. Its copy would keep the next lineup's copies
- * waiting until the time limit, so a silent copy of an earlier epoch is given up. */
+ * A host that loses power closes no connection. A half-sent copy from that host would block this
+ * receiver until the time limit. So the receiver gives up a silent sender of an earlier epoch. */
 static size_t receive_some(const struct partner *partner, int fd, void *bytes, size_t size,
                            int64_t epoch, int64_t until_ns)
 {

@@ -202,7 +202,6 @@ static int listen_at(uint32_t host, uint16_t *port, int backlog)
     return fd;
 }
 
-/* A listener with a full queue stands for an address that leads nowhere. */
 /* The sender's host loses power within its copy, and the others go on in a new epoch. */
 START_TEST(a_copy_from_a_lost_host_does_not_block_the_next_epoch)
 {
@@ -223,6 +222,7 @@ START_TEST(a_copy_from_a_lost_host_does_not_block_the_next_epoch)
 }
 END_TEST
 
+/* A listener with a full queue stands for an address that leads nowhere. */
 START_TEST(short_steps_do_not_cancel_the_search_for_an_address)
 {
     enum { STEP_US = 100000 };
