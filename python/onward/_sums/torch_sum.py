@@ -255,12 +255,12 @@ class TorchSum(Summand):
 
     def _write(self, values: List[Any], factors: List[float]) -> Fill:
         """Takes the gradients of a part, and the changes of the buffers."""
-        @torch.no_grad()  # type: ignore[misc]
         def fill(vector: Vector) -> bool:
             whole, rooms = self._find(vector)
-            for room, value, factor in zip(rooms, values, factors):
-                if room is not None:
-                    write(room, value, factor)
+            with torch.no_grad():  # As a decorator, it would inspect this function anew for each part.
+                for room, value, factor in zip(rooms, values, factors):
+                    if room is not None:
+                        write(room, value, factor)
             return math.isfinite(whole.sum())
         return fill
 
