@@ -51,6 +51,7 @@ END
     job_ends 200 "$job" COMPLETED 0:0
     [ "$(sort "$1.nodes" | xargs)" = 'n0 n1 n2' ] || fail "the last line ran on $(cat "$1.nodes")"
     is_right "$1" 2
+    is_logged "$1" guess '.guess == "later-launch"' || fail "no event names the guess"
 }
 later_onward() { later "$1" onward; }
 

@@ -49,7 +49,10 @@ onward srun --task $1 ./count $1 && touch $1.done
 END
     warn_and_complete "$1" USR1
 }
-exit_submits() { trap_submits "$1" EXIT; }
+exit_submits() {
+    trap_submits "$1" EXIT
+    is_logged "$1" guess '.guess == "exit-trap" and .incarnation == 1' || fail "no event of the first allocation names the guess"
+}
 
 # The step's own limit ends the line, as without onward. A minute is the least, and the other cases run meanwhile.
 step_time_begins() {

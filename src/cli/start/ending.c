@@ -18,6 +18,7 @@
 #include "cli/start/growing_job.h"
 #include "cli/view/progress.h"
 #include "launch/batch/batch.h"
+#include "launch/follow/guesses.h"
 #include "launch/job/next_job.h"
 #include "launch/supervise/rehearsal.h"
 #include "launch/task/notify.h"
@@ -329,8 +330,7 @@ static bool is_worth_a_job(const struct succession *succession,
 }
 
 int ending_leave_job(const struct launch_options *options, const struct succession *succession,
-                     const struct rundir *rundir, const struct supervise_result *result,
-                     int exit_code)
+                     struct rundir *rundir, const struct supervise_result *result, int exit_code)
 {
     const struct batch_system *batch = batch_now();
     bool requeues = result && options->requeue && has_more_to_do(result, exit_code);
@@ -348,6 +348,8 @@ int ending_leave_job(const struct launch_options *options, const struct successi
         say("--requeue: this is no job of Slurm, PBS or LSF");
     else if (result && batch)
         next_job_forgo(options, rundir, result);
+    if (!is_fenced)
+        guesses_log(rundir, result ? result->status.step : 0);
     /* A first launcher that follows ends the job at this news, so the requeue comes before. */
     if (!is_fenced)
         follower_tell_exit(rundir, exit_code);

@@ -29,8 +29,7 @@ bool ending_is_there(const struct launch_options *options, const struct rundir *
 /* Tells the followers of the end, and requeues or ends the batch job if that is due. `result` is
  * NULL if the task did not run. Returns exit_code. */
 int ending_leave_job(const struct launch_options *options, const struct succession *succession,
-                     const struct rundir *rundir, const struct supervise_result *result,
-                     int exit_code);
+                     struct rundir *rundir, const struct supervise_result *result, int exit_code);
 
 /* Call this when another launcher has taken over. The process that the user started follows the
  * task, and returns its exit status. */

@@ -293,7 +293,6 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
         notify_hand_over(notify);
         return ending_follow(options, &paths->succession, rundir, &result);
     }
-    guesses_log(rundir, result.status.step);
     memcpy(paths->obstacle, result.obstacle, sizeof result.obstacle);
     if (*paths->obstacle)
         return EXIT_FAILURE;
@@ -322,6 +321,8 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     if (paths->has_found_end) {
         if (!is_successor) {
             recipe_run_pass_over(rundir_path(rundir));
+            guess_set_run(rundir_path(rundir));
+            guesses_log(rundir, 0);
             return exit_code;
         }
         paths->succession.won.state = LEASE_OVER;

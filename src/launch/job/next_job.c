@@ -34,7 +34,21 @@ static const double outage_delay_s = 1800;
 static const struct job_line *line;
 static struct job_book book; /* the line's, also after a takeover */
 static double begin_s;
-static bool ends_script, has_told_all;
+static bool ends_script, skips_trap, has_told_all;
+
+static const char *read_script(void)
+{
+    const char *text = batch_now()->script_text ? batch_now()->script_text() : NULL;
+    return text ? text : "";
+}
+
+/* The guess is made now, since the task's log is closed by the time that the script ends. */
+static void plan_end_of_script(bool ends)
+{
+    ends_script |= ends;
+    skips_trap = ends_script && job_script_waits() && job_script_submits(read_script()) &&
+                 guess(GUESS_EXIT_TRAP, "the job script");
+}
 
 /* ---- at the start ---- */
 
@@ -285,7 +299,7 @@ void next_job_ask(const struct rundir *rundir, const struct supervise_result *re
     struct error error;
     json_t *stored = load_budget(rundir);
     bool is_worth = result->exit_code == 0 || is_worth_it(rundir, result, stored);
-    ends_script = true;
+    plan_end_of_script(true);
     note_limit(batch_now(), stored);
     json_object_set_new(stored, "allocation", json_string(book.allocation));
     if (run_file_save(rundir_path(rundir), budget_file, json_incref(stored), &error) != ONWARD_OK)
@@ -311,12 +325,6 @@ static bool pays_requeue(const struct rundir *rundir)
     return owes;
 }
 
-static const char *read_script(void)
-{
-    const char *text = batch_now()->script_text ? batch_now()->script_text() : NULL;
-    return text ? text : "";
-}
-
 void next_job_forgo(const struct launch_options *options, const struct rundir *rundir,
                     const struct supervise_result *result)
 {
@@ -340,9 +348,9 @@ void next_job_forgo(const struct launch_options *options, const struct rundir *r
             "then",
             batch_job());
         await_other_lines(rundir, true);
-        ends_script = true;
+        plan_end_of_script(true);
     }
-    ends_script |= is_stopped;
+    plan_end_of_script(is_stopped);
 }
 
 /* Two lines that end together must not wait for each other, so each notes its end first. */
@@ -356,18 +364,18 @@ void next_job_await_others(const struct rundir *rundir)
 
 void next_job_follow(const struct launch_options *options, int exit_code)
 {
-    ends_script = options->requeue && (exit_code == EXIT_RESUMABLE || exit_code == EXIT_TOO_FEW);
+    plan_end_of_script(options->requeue &&
+                       (exit_code == EXIT_RESUMABLE || exit_code == EXIT_TOO_FEW));
 }
 
 bool next_job_leave(bool must_end)
 {
     struct batch_job job;
-    ends_script |= must_end;
+    plan_end_of_script(must_end);
     if (ends_script && job_script_waits() && !has_told_all)
         say("the job script ends here, so that its next line does not run in this allocation");
     if (ends_script && job_script_waits())
-        job_script_end(!job_script_submits(read_script()) ||
-                       !guess(GUESS_EXIT_TRAP, "the job script"));
+        job_script_end(!skips_trap);
     if (ends_script && batch_now() && batch_now()->find_job(&job) && job.is_in_step &&
         !job.is_interactive)
         sleep_s(kill_limit_s); /* The script waits for the step until the batch system ends both. */
