@@ -1,10 +1,11 @@
 #!/bin/sh
 # Runs an MPI program that knows nothing of onward: when a node is lost, or the time of the job is over,
-# it is started again on the nodes that are there, and goes on from its own restart files.
+# it is started again, and goes on from its own restart files.
 #
 #     ONWARD_OPTIONS='--restart-file restart.*' sbatch -N 8 -t 2:00:00 plain.sbatch ./program [its arguments]
 #
-# Without --restart-file, a failure ends the task. A program that starts again by another command line has
+# Without --restart-file, a failure ends the task. A restart has as many ranks as before, unless --min N
+# lets the program go on with the nodes that are left. A program that starts again by another command line has
 #
 #     ONWARD_OPTIONS='--restart-file restart.* --restart-cmd again.sh' sbatch plain.sbatch ./program
 #

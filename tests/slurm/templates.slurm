@@ -45,9 +45,8 @@ heat=$builddir/heat
 mkdir "$work/reference.here"
 (cd "$work/reference.here" && "$onward" run -q -n 2 --task reference -- "$heat" 600 0) >"$work/reference.log" 2>&1 || fail "the reference"
 touch "$work/heat.crawl"
-export ONWARD_OPTIONS="--detect $silent_s --restart-file heat.restar[t]"
-submit_template -N 3 --ntasks-per-node=1 "$srcdir/slurm/plain.sbatch" "'$heat'" 600 0
-unset ONWARD_OPTIONS
+submit_template -N 3 --ntasks-per-node=1 "'--export=ALL,ONWARD_OPTIONS=--min 2 --restart-file heat.restar[t]'" \
+    "$srcdir/slurm/plain.sbatch" "'$heat'" 600 0
 has_come_to() { [ "$(od -An -t d8 -N 8 "$work/heat.restart" | tr -d ' ')" -ge "$1" ]; }
 await 60 has_come_to 1
 "$lab" kill n2
