@@ -102,8 +102,6 @@ void settings_export(const struct launch_options *options, const char *base,
     export_text("ONWARD_HOST_NAMES", NULL);
     export_text("ONWARD_DRAINED_HOSTS", NULL);
     export_text("ONWARD_JOINED", NULL);
-    /* Some Open MPIs load PSM, whose handler would turn a program's SIGSEGV into exit status 1. */
-    setenv("IPATH_NO_BACKTRACE", "1", 0);
     farm_environment_export(task_kind_of(record)->starts_commands);
 }
 

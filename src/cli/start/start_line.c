@@ -133,6 +133,8 @@ int start_line_apply(struct mpirun_line *line, const struct launch_options *opti
     if (path &&
         !line_names_own_path(line)) /* onward-rank puts it before the folder that mpirun adds. */
         setenv("ONWARD_PATH", path, 1);
+    /* Some Open MPIs load PSM, whose handler would turn a program's SIGSEGV into exit status 1. */
+    setenv("IPATH_NO_BACKTRACE", "1", 0);
     /* A batch system gives each host the job's variables, and knows best which differ. */
     if (code == ONWARD_OK && !batch_reaches(record->agent) &&
         !(allotment->places.environment = environment_list()))
