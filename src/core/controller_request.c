@@ -25,6 +25,7 @@ static void request_scale(struct controller *state, uint32_t count,
 {
     struct controller_plain *plain = &state->plain;
     plain->max_workers = count;
+    plain->undrained_size = 0;
     plain->desired = policy_ceiling(&plain->policy, count);
     plain->change.scaled = 1;
     plain->spawn.is_free = plain->policy.can_spawn && plain->desired > state->lineup_size;
@@ -67,6 +68,8 @@ static void expect_fewer(struct controller *state)
     usable += change_may_spawn(plain) ? plain->halt.free_slots : 0;
     if (usable < plain->policy.min_workers)
         usable = plain->policy.min_workers;
+    if (plain->undrained_size < plain->desired)
+        plain->undrained_size = plain->desired;
     if (plain->desired > usable)
         plain->desired = (uint32_t)usable;
 }
@@ -92,17 +95,23 @@ static void request_drain(struct controller *state, const struct controller_even
     change_want(state, true, actions);
 }
 
+/* The last undrain restores the desired size, so members that died while drained are replaced. */
 static void request_undrain(struct controller *state, const struct controller_event *event,
                             struct controller_actions *actions)
 {
+    struct controller_plain *plain = &state->plain;
+    bool is_last = true;
     for (uint32_t i = 0; i < state->roster.count; i++) {
         struct roster_member *member = state->roster.members[i];
+        is_last &= is_meant(member, event) || member->shown.state != MEMBER_DRAINING;
         if (!is_meant(member, event))
             continue;
         member->shown.state = MEMBER_READY;
         member->is_leaving = 0;
         member->waited = 0; /* an undrained member counts as newly joined */
     }
+    if (is_last && plain->desired < plain->undrained_size)
+        plain->desired = plain->undrained_size;
     change_want(state, true, actions);
 }
 

@@ -119,6 +119,7 @@ struct controller_plain {
     uint32_t stalled;      /* unplanned changes in a row without a new complete step */
     uint32_t desired;      /* target lineup size; spares and spawns refill up to it */
     uint32_t max_workers;
+    uint32_t undrained_size; /* the most that `desired` was before a drain, since the last scale */
     struct policy_budget budget;
     struct checkpoint_planner checkpoint;
     struct change_progress change;
