@@ -26,6 +26,7 @@ const struct transition host_transitions[] = {
     {HOST_WORKING,  SWEEP,   HOST_SWEEPING},
     {HOST_SWEEPING, ANSWER,  HOST_IDLE},
     {HOST_SWEEPING, FAIL,    HOST_LOST},
+    {HOST_SWEEPING, SWEEP,   HOST_SWEEPING},
     {HOST_SWEEPING, PART,    HOST_PARTING},
     {HOST_PARTING,  ANSWER,  HOST_RELEASED},
     {HOST_PARTING,  FAIL,    HOST_RELEASED},
@@ -145,6 +146,7 @@ bool host_states_await(struct supervisor *s)
     return awaits;
 }
 
+/* A host that is being swept for a lost daemon gets a second order, since mpirun has run on. */
 void host_states_sweep(struct supervisor *s)
 {
     for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)

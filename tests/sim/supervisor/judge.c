@@ -4,7 +4,7 @@
 
 #include "cluster.h"
 
-enum { MOST_REACHES_A_MINUTE = 12, EXIT_RESUMABLE = 75 };
+enum { MOST_REACHES_A_MINUTE = 12, MOST_EARLY_REACHES = 4, EXIT_RESUMABLE = 75 };
 
 void judge_fail(struct cluster *c, const char *format, ...)
 {
@@ -76,7 +76,9 @@ static void judge_reach(struct cluster *c, struct machine *machine)
         machine->counted_s = c->now_s;
         machine->reaches = 0;
     }
-    require(c, ++machine->reaches <= MOST_REACHES_A_MINUTE + c->history.faults + c->history.starts,
+    /* Without a batch system, a host that has just gone is tried after an eighth of its absence. */
+    uint32_t most = MOST_REACHES_A_MINUTE + (c->policy.by_batch ? 0 : MOST_EARLY_REACHES);
+    require(c, ++machine->reaches <= most + c->history.faults + c->history.starts,
             "a host is reached again and again");
 }
 
@@ -421,6 +423,12 @@ static void judge_verdict(struct cluster *c, uint32_t host)
             "living members are declared dead");
 }
 
+static bool counts_on_standby(const struct cluster *c)
+{
+    const struct changeover *changeover = &c->supervisor->changeover;
+    return c->standby.phase != PHASE_NONE && changeover->has_standby && !changeover->has_failed;
+}
+
 void judge_action(struct cluster *c, const struct supervisor_action *action)
 {
     struct machine *machine = &c->machines[action->host];
@@ -432,8 +440,8 @@ void judge_action(struct cluster *c, const struct supervisor_action *action)
     case DO_DROP:
         require(c, !is_sound(machine), "a healthy host is dropped");
         break;
-    case DO_SWEEP:
-        require(c, machine->has_link && action->flag == has_standby,
+    case DO_SWEEP: /* A sweep need not spare a standby that the supervisor has given up. */
+        require(c, machine->has_link && (action->flag ? has_standby : !counts_on_standby(c)),
                 "a sweep has no link, or mistakes the standby");
         break;
     case DO_PROGRAMS:
