@@ -95,23 +95,23 @@ static void request_drain(struct controller *state, const struct controller_even
     change_want(state, true, actions);
 }
 
-/* The last undrain restores the desired size, so members that died while drained are replaced. */
+/* Restores the desired size, so that members that died while drained are replaced. */
 static void request_undrain(struct controller *state, const struct controller_event *event,
                             struct controller_actions *actions)
 {
     struct controller_plain *plain = &state->plain;
-    bool is_last = true;
+    uint32_t still_drained = 0;
     for (uint32_t i = 0; i < state->roster.count; i++) {
         struct roster_member *member = state->roster.members[i];
-        is_last &= is_meant(member, event) || member->shown.state != MEMBER_DRAINING;
+        still_drained += !is_meant(member, event) && member->shown.state == MEMBER_DRAINING;
         if (!is_meant(member, event))
             continue;
         member->shown.state = MEMBER_READY;
         member->is_leaving = 0;
         member->waited = 0; /* an undrained member counts as newly joined */
     }
-    if (is_last && plain->desired < plain->undrained_size)
-        plain->desired = plain->undrained_size;
+    if (plain->desired + still_drained < plain->undrained_size)
+        plain->desired = plain->undrained_size - still_drained;
     change_want(state, true, actions);
 }
 

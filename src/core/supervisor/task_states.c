@@ -132,7 +132,7 @@ static enum trigger go_on(struct supervisor *s)
         return end(s, ENDING_STOPPED_WAITING);
     if (s->stop.is_asked && conclusion_relies_on_flush(s))
         return end(s, ENDING_STOPPED_ABRUPTLY);
-    plan_make(s);
+    s->changeover.has_failed |= plan_make(s) && s->changeover.has_standby;
     return s->starts == 0 ? START : ENOUGH;
 }
 

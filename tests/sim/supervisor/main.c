@@ -22,8 +22,10 @@ static const double calm_limit_s = 6000;
 /* In the first three, a signal comes just after a silent host has ended the incarnation. In the
  * fourth, the operator asks for a host during an attempt to reach it that is bound to fail. In the
  * next two, the only workers leave while the programs of another host still start. In 47383, mpirun
- * ends during the sweep for a lost daemon. In 45294, a drained member dies before its undrain. */
-static const uint64_t rare_seeds[] = {164186, 176953, 279455, 242502, 26892, 71788, 47383, 45294};
+ * ends during the sweep for a lost daemon. In the next two, a drained member dies before its
+ * undrain. In the last, the hosts change while a standby waits for enough of them. */
+static const uint64_t rare_seeds[] = {164186, 176953, 279455, 242502, 26892,
+                                      71788,  47383,  45294,  384041, 364692};
 
 struct arguments {
     uint64_t schedules, first_seed;
