@@ -51,7 +51,8 @@ END
     job_ends 200 "$job" COMPLETED 0:0
     [ "$(sort "$1.nodes" | xargs)" = 'n0 n1 n2' ] || fail "the last line ran on $(cat "$1.nodes")"
     is_right "$1" 2
-    is_logged "$1" guess '.guess == "later-launch"' || fail "no event names the guess"
+    # A later command of onward requeues the job itself, and needs no guess.
+    [ -n "${2:-}" ] || is_logged "$1" guess '.guess == "later-launch"' || fail "no event names the guess"
 }
 later_onward() { later "$1" onward; }
 
