@@ -4,7 +4,7 @@
 
 #include "cluster.h"
 
-enum { MOST_REACHES_A_MINUTE = 12, MOST_EARLY_REACHES = 4, EXIT_RESUMABLE = 75 };
+enum { MOST_REACHES_A_MINUTE = 12, EXIT_RESUMABLE = 75 };
 
 void judge_fail(struct cluster *c, const char *format, ...)
 {
@@ -76,9 +76,7 @@ static void judge_reach(struct cluster *c, struct machine *machine)
         machine->counted_s = c->now_s;
         machine->reaches = 0;
     }
-    /* Without a batch system, a host that has just gone is tried after an eighth of its absence. */
-    uint32_t most = MOST_REACHES_A_MINUTE + (c->policy.by_batch ? 0 : MOST_EARLY_REACHES);
-    require(c, ++machine->reaches <= most + c->history.faults + c->history.starts,
+    require(c, ++machine->reaches <= MOST_REACHES_A_MINUTE + c->history.faults + c->history.starts,
             "a host is reached again and again");
 }
 
