@@ -348,13 +348,13 @@ int ending_leave_job(const struct launch_options *options, const struct successi
         say("--requeue: this is no job of Slurm, PBS or LSF");
     else if (result && batch)
         next_job_forgo(options, rundir, result);
-    if (!is_fenced)
-        guesses_log(rundir, result ? result->status.step : 0);
+    if (is_fenced)
+        return exit_code;
+    guesses_log(rundir, result ? result->status.step : 0);
     /* A first launcher that follows ends the job at this news, so the requeue comes before. */
-    if (!is_fenced)
-        follower_tell_exit(rundir, exit_code);
+    follower_tell_exit(rundir, exit_code);
     bool has_lost_script = batch && succession->won.term > 0 && !(result && result->follows_kill);
-    if (has_lost_script && !is_fenced && !follower_has_heard(rundir)) {
+    if (has_lost_script && !follower_has_heard(rundir)) {
         next_job_await_others(rundir);
         batch->end_job(exit_code == 0);
     }

@@ -45,8 +45,10 @@ static const char *read_script(void)
 /* The guess is made now, since the task's log is closed by the time that the script ends. */
 static void plan_end_of_script(bool ends)
 {
-    ends_script |= ends;
-    skips_trap = ends_script && job_script_waits() && job_script_submits(read_script()) &&
+    if (!ends || ends_script)
+        return;
+    ends_script = true;
+    skips_trap = job_script_waits() && job_script_submits(read_script()) &&
                  guess(GUESS_EXIT_TRAP, "the job script");
 }
 
