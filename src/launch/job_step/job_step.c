@@ -29,6 +29,8 @@ static const double first_roll_s = 60;
 static const double others_first_s = 1;
 static const double longest_search_pause_s = 30, nothing_found_s = 600;
 static const double early_s = 30, early_pause_s = 1;
+/* mpirun can hang as it starts, and a finished step must not wait for --start-limit. */
+static const double members_after_end_s = 20;
 
 static const char *run_of(const struct job_step *step)
 {
@@ -274,7 +276,7 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
     bool has_loss = memcmp(is_usable, step->is_usable, sizeof is_usable) != 0;
     bool goes_on = step->start.launcher.pid > 0 && !has_lost_node(step, is_usable) &&
                    (step->wish == JOB_STEP_RESEAT || has_loss || step_recipe_is_used(step) ||
-                    step->recipe.run.is_declined);
+                    step->recipe.run.is_declined || lacks_state(step));
     memcpy(step->is_usable, is_usable, sizeof is_usable);
     step->wish = JOB_STEP_NO_WISH;
     int code = !goes_on && step->recipe.run.is_declined ? step_recipe_begin_declined(step, error)
@@ -518,6 +520,12 @@ static void look_at_end(struct job_step *step, double now_s)
     step->exit_status = child_exit_code(start->launcher.status);
     bool may_have_run =
         start->ended_s > start->begun_s + others_first_s && step->recipe.asked_s == 0;
+    if (start->is_concluded && !start->has_renewed_members &&
+        !step->task->supervisor.run.progress.has_lineup &&
+        now_s > start->ended_s + members_after_end_s) {
+        start->has_renewed_members = true;
+        end_incarnation(step, JOB_STEP_RESEAT, "onward's own processes have not started");
+    }
     if (start->is_concluded ||
         (step->exit_status != 0 && may_have_run && now_s < start->ended_s + others_first_s))
         return;
@@ -610,7 +618,9 @@ void job_step_interrupt(struct job_step *step)
         snprintf(step->task->cut_off, sizeof step->task->cut_off,
                  "the job step has reached the time limit of its own command");
     }
-    if (step->settings && (step->start.is_answered || step->start.launcher.ended))
+    const struct child *launcher = &step->start.launcher;
+    bool needs_no_repeat = lacks_state(step) && launcher->status == 0;
+    if (step->settings && (step->start.is_answered || (launcher->ended && !needs_no_repeat)))
         step_start_end(step, false);
 }
 

@@ -38,12 +38,13 @@ struct step_start {
     struct child launcher; /* pid 0: no step runs */
     char folder[PATH_MAX];
     double begun_s, ended_s;
-    double first_report_s; /* 0: no rank has reported */
-    bool is_due;           /* The line is held back, and begins once the members have met. */
-    bool is_answered;      /* The ranks have their members. */
-    bool is_declined;      /* onward saves nothing of this step, and has said so. */
-    bool is_concluded;     /* The members or the supervisor know of the launcher's end. */
-    bool has_told_nothing; /* The user knows that no training has been found so far. */
+    double first_report_s;    /* 0: no rank has reported */
+    bool is_due;              /* The line is held back, and begins once the members have met. */
+    bool is_answered;         /* The ranks have their members. */
+    bool is_declined;         /* onward saves nothing of this step, and has said so. */
+    bool is_concluded;        /* The members or the supervisor know of the launcher's end. */
+    bool has_told_nothing;    /* The user knows that no training has been found so far. */
+    bool has_renewed_members; /* They had not met when the step was over. */
     struct roll_call roll;
     struct keepers_call calls[JOB_STEP_MAX_RANKS]; /* the reports that wait for their answer */
     struct {

@@ -15,7 +15,10 @@ run() {
     task=$1 expected=$2; shift 2
     status=0
     timeout -s KILL "$limit_s" "$onward" "${verb:-run}" --task "$task" "$@" >"$work/$task.out" 2>"$work/$task.log" || status=$?
-    [ "$status" = "$expected" ] || fail "$task ended with $status, expected $expected"
+    [ "$status" != "$expected" ] || return 0
+    # A hang leaves nothing in the log. These files show whether the program or onward's own processes had begun.
+    tail -n 5 "$work/$task.out" "$work/$task/events.jsonl" "$work/$task"/logs/* "$work/$task"/job_step/*/ranks/* >"$work/$task.files.log" 2>&1 || true
+    fail "$task ended with $status, expected $expected"
 }
 says() { grep -q -- "$2" "$work/$1.log" "$work/$1.out" || fail "$1: expected to hear: $2; $(cat "$work/$1.out")"; }
 prints() { [ "$(sort "$work/$1.out")" = "$2" ] || fail "$1 printed: $(cat "$work/$1.out"); expected: $2"; }
