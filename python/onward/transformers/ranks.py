@@ -138,9 +138,8 @@ class RankSteps:
         records = task.collected
         self._effects.changes.apply_ranks(records)
         trainer.state.num_input_tokens_seen += records[0]["tokens_seen"]
+        trainer.state.num_input_tokens_seen += sum(each["tokens"] for each in records)  # Stand-ins have none.
         trainer.current_flos += sum(each["operations"] for each in records) / world.size
-        tokens = torch.ones(1, dtype=torch.int64).expand(sum(each["tokens"] for each in records))
-        self._stand_ins[-1].update(dict.fromkeys(self._stand_ins[-1], tokens))  # The loop counts them next.
         return task.means["loss"]
 
 
