@@ -395,6 +395,9 @@ bool follow_open(const char *path, int flags)
     bool fails = (flags & O_CREAT) && (flags & O_EXCL);
     if (!S_ISREG(status.st_mode) || !(flags & O_TRUNC) || fails || access(path, W_OK) != 0)
         return false;
+    /* A rank that is not followed may have created the same file a moment earlier. */
+    if (status.st_size == 0 && (flags & O_CREAT) && stamps_has_removed(path))
+        return add_create(path, false);
     hold(path, false);
     if (stamps_is_renewed(path))
         doubts_settle(path);

@@ -118,6 +118,13 @@ bool stamps_is_renewed(const char *path)
            !((const struct hold *)table_find(&holds, path)->value)->builds_on_it;
 }
 
+bool stamps_has_removed(const char *path)
+{
+    const struct row *row = table_find(&holds, path);
+    const struct hold *hold = row ? row->value : NULL;
+    return hold && hold->holder == 0 && hold->count > 0 && !strcmp(hold->left, STAMP_MISSING);
+}
+
 bool stamps_hold(const char *path, bool builds_on_it, bool is_created)
 {
     char found[STAMP_BYTES] = "";

@@ -104,6 +104,26 @@ START_TEST(a_write_between_two_own_ones_stays)
 }
 END_TEST
 
+/* Each rank of PLUMED moves the old log aside and creates a new one, but only the first is
+ * followed. */
+START_TEST(an_empty_file_that_another_rank_has_created_first_is_the_tasks)
+{
+    put("log", "w", "old");
+    START (1, FRESH) {
+        arrive();
+        note(1);
+        DO(rename("log", "backup"));
+        as_another("log", "");
+        put("log", "w", "new");
+    }
+    START (2, 1) {
+        ck_assert_str_eq(warnings(), "");
+    }
+    HOLDS("log", "old");
+    IS_MISSING("backup");
+}
+END_TEST
+
 START_TEST(a_shared_table_that_the_failure_has_emptied_comes_back)
 {
     START (1, FRESH) {
@@ -381,6 +401,7 @@ int main(void)
 {
     const TTest *tests[] = {later_writes_of_others_stay_and_are_named,
                             a_write_between_two_own_ones_stays,
+                            an_empty_file_that_another_rank_has_created_first_is_the_tasks,
                             a_shared_table_that_the_failure_has_emptied_comes_back,
                             a_write_between_unlocking_and_closing_stays,
                             ranks_that_write_one_file_are_no_strangers,
