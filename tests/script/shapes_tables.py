@@ -105,8 +105,9 @@ def columns_of_an_array():
 
 def constants():
     """Its `items` are the most bytes that Python has allocated during the training."""
-    (model, optimizer), rows = begin(), [{"text": f"row {index}", "label": 1} for index in range(100_000)]
-    inputs = numpy.ones((10_000, 1000))[:, :-1]
+    count = int(os.environ.get("RECORDS", 100_000))
+    (model, optimizer), rows = begin(), [{"text": f"row {index}", "label": 1} for index in range(count)]
+    inputs = numpy.ones((count // 10, 1000))[:, :-1]
     tracemalloc.start()
     for step in range(4):
         update(model, optimizer, torch.randn(4, 4) * rows[step]["label"] * inputs[step, 0])

@@ -20,9 +20,10 @@ def test_comes_back_twice(task):
 
 
 def test_constants_take_little_memory(task):
-    """The records have 24 MB, and the array has 80 MB. The baseline of any script takes a few MB."""
+    """The records have 24 MB, and the array has 80 MB. The baseline grows with other tests' imports."""
     made = task("shapes_tables.constants")
-    assert made.start().result["items"] < 12e6
+    baseline_bytes = made.start(RECORDS="40").result["items"]
+    assert made.start().result["items"] - baseline_bytes < 6e6
     assert max(map(len, made.snapshots.values())) < 200_000
 
 
