@@ -16,7 +16,7 @@ from .._runtime.step_ranks import is_rank
 RUNNING = "is a running child process, whose state onward cannot copy"
 # These take the script's values over a socket, and send nothing back that a training uses.
 _TRACKERS = re.compile(r"\b(wandb|tensorboard|mlflow|aim|comet|clearml|neptune|swanlab|nvidia-smi)\b")
-# These are locks, devices, and the files that a fork inherits from onward. A user's path may hold its name too.
+# These are locks, devices, and onward's files that a fork inherits. A user's path may hold that word too.
 _NOT_OF_SCRIPT = re.compile(
     r"^/dev/(?!shm/(?!sem\.)|zero)|^/memfd:onward|/onward\.\w{6} \(deleted\)|/i\d+\.r\d+\.\d+\.snapshot"
     r"|/(files/\d+/(journal|candidate)|script/(journal|trackers|stdout|stderr)|logs/rank-\d+)\.")
