@@ -115,7 +115,8 @@ def helpers():
     threading.Thread(target=count if form == "thread" else watch, args=(stop, peaks), daemon=True).start()
     monitor = multiprocessing.get_context("fork").Process(target=time.sleep, args=(60,), daemon=True)
     monitor.start()
-    with open("sent-onward", "w" if form == "file" else "a") as sent:
+    os.makedirs("onward/logs", exist_ok=True)  # The run directory has such names, too.
+    with open("onward/logs/rank-0.txt", "w" if form == "file" else "a") as sent:
         uploader = subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=sent)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         code = f"import socket; socket.create_connection({listener.getsockname()}).recv(1)"

@@ -61,10 +61,10 @@ def test_incomplete_copy_is_refused(task, shape, form, words):
     made = task(f"shapes_doubts.{shape}")
     first = made.start(saves=lambda step: step == 5, FORM=form)
     assert [words in each and "ONWARD_UNCHECKED=1" in each for each in first.unsaved] == [True], first.unsaved
-    files = {each: each.read_bytes() for each in made.work.iterdir()}
+    files = {each: each.is_dir() or each.read_bytes() for each in made.work.rglob("*")}
     again = made.start(5, never, FORM=form)
     assert again.is_refused and words in again.difference
-    assert files == {each: each.read_bytes() for each in made.work.iterdir()}
+    assert files == {each: each.is_dir() or each.read_bytes() for each in made.work.rglob("*")}
     assert made.start(5, never, facts=ACCEPTED, FORM=form).status == 0
 
 

@@ -11,7 +11,7 @@ import zlib
 from typing import Any, List, NoReturn, Set
 
 from .._runtime import stack_dump, tested
-from .._variables import choices
+from .._variables import children, choices
 from . import files, guard, member, notes, place, preload, rewriting
 from .chance import Chance
 from .check import drill_clock
@@ -87,6 +87,7 @@ class Start:
         drill_clock.begin(self.member.facts["drill"])
         self.chance = Chance(self.manifest["chance"] if self.manifest else self._read_shared_chance())
         choices.is_used = True
+        children.own_folders = (os.path.join(os.path.realpath(run), ""),)
         stack_dump.offer()
         number = facts["start"]
         lesson = os.path.join(run, "script", f"relearned.{facts.get('previous', number - 1)}")

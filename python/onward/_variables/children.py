@@ -9,17 +9,17 @@ import re
 import socket
 import stat
 import struct
-from typing import Any, Iterator, List, Optional, Set
+from typing import Any, Iterator, List, Optional, Set, Tuple
 
 from .._runtime.step_ranks import is_rank
 
 RUNNING = "is a running child process, whose state onward cannot copy"
 # These take the script's values over a socket, and send nothing back that a training uses.
 _TRACKERS = re.compile(r"\b(wandb|tensorboard|mlflow|aim|comet|clearml|neptune|swanlab|nvidia-smi)\b")
-# These are locks, devices, and onward's files that a fork inherits. A user's path may hold that word too.
+# These are locks, devices, and onward's copies.
 _NOT_OF_SCRIPT = re.compile(
-    r"^/dev/(?!shm/(?!sem\.)|zero)|^/memfd:onward|/onward\.\w{6} \(deleted\)|/i\d+\.r\d+\.\d+\.snapshot"
-    r"|/(files/\d+/(journal|candidate)|script/(journal|trackers|stdout|stderr)|logs/rank-\d+)\.")
+    r"^/dev/(?!shm/(?!sem\.)|zero)|^/memfd:onward|/onward\.\w{6} \(deleted\)|/i\d+\.r\d+\.\d+\.snapshot")
+own_folders: Tuple[str, ...] = ()  # A fork inherits onward's open files in these.
 
 
 def line_of(process: Any) -> Any:
@@ -63,9 +63,13 @@ def _is_connected(family: List[int]) -> bool:
                for (local, remote), inode in ends.items())
 
 
+def _is_of_script(path: str) -> bool:
+    return not (path.startswith(own_folders) or _NOT_OF_SCRIPT.search(path))
+
+
 def _shares_memory(pid: int) -> bool:
     with open(f"/proc/{pid}/maps", errors="replace") as file:
-        return any(row[1] == "rw-s" and not _NOT_OF_SCRIPT.search(row[-1])
+        return any(row[1] == "rw-s" and _is_of_script(row[-1])
                    for row in (line.split(None, 5) for line in file))
 
 
@@ -74,7 +78,7 @@ def _writes_file(pid: int) -> bool:
     logs = [os.fstat(each) for each in (1, 2)]
     for name, status in _list_descriptors(pid):
         if stat.S_ISREG(status.st_mode) and not any(os.path.samestat(status, each) for each in logs) \
-                and not _NOT_OF_SCRIPT.search(os.readlink(f"/proc/{pid}/fd/{name}")):
+                and _is_of_script(os.readlink(f"/proc/{pid}/fd/{name}")):
             with open(f"/proc/{pid}/fdinfo/{name}") as file:
                 flags = int(file.read().split()[3], 8)
             if flags & os.O_ACCMODE and not flags & os.O_APPEND:
