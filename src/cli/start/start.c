@@ -649,7 +649,7 @@ int start_task(const struct launch_options *options, struct task_record *record,
     own_output_note();
     next_job_prepare(&here, &placed, line);
     successor_begin(&paths.succession);
-    python_prepare(record->arguments, record->argument_count);
+    python_prepare(record->arguments, record->argument_count, task_kind_of(record)->links_library);
     bool found = find_place(&here, &placed, &paths, &error) == ONWARD_OK;
     exit_code = found ? start_placed(&here, &placed, again, &paths) : blame_site(&paths, &error);
     json_decref(paths.succession.charter);

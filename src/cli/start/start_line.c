@@ -56,7 +56,7 @@ int start_line_read(struct mpirun_line *line, const struct launch_options *optio
     int code = read_record(line, record, error);
     if (code == ONWARD_OK && task_kind_of(record)->links_library) {
         python_take_variables(line->variables.at, line->variables.count);
-        python_prepare(record->arguments, record->argument_count);
+        python_prepare(record->arguments, record->argument_count, true);
         code = prepare_ranks(line, error);
     }
     if (code != ONWARD_OK)

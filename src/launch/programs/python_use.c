@@ -279,11 +279,12 @@ void python_show_module(void)
         setenv("PYTHONPATH", list, 1);
 }
 
-void python_prepare(char *const *words, uint32_t count)
+void python_prepare(char *const *words, uint32_t count, bool is_worker)
 {
     if (!python_program(words, count))
         return;
-    setenv("OMP_NUM_THREADS", "1", 0);
+    if (is_worker)
+        setenv("OMP_NUM_THREADS", "1", 0);
     python_show_module();
 }
 

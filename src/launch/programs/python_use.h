@@ -41,7 +41,8 @@ void python_show_module(void);
 /* Prepares the environment if the command is a Python program that imports onward.
  *
  * Each worker gets one thread, unless the user chose a number. PyTorch and NumPy would otherwise
- * use every core in each worker. One thread also gives the same bits on any host. */
-void python_prepare(char *const *words, uint32_t count);
+ * use every core in each worker. One thread also gives the same bits on any host. An unchanged
+ * script, which may import onward for onward.keep, has the threads that it has without onward. */
+void python_prepare(char *const *words, uint32_t count, bool is_worker);
 
 #endif

@@ -85,12 +85,13 @@ START_TEST(threads_are_limited_where_nobody_chose)
 {
     char *with[] = {"python3", "yes.py"}, *without[] = {"python3", "no.py"};
     unsetenv("OMP_NUM_THREADS");
-    python_prepare(without, 2);
+    python_prepare(without, 2, true);
+    python_prepare(with, 2, false);
     ck_assert_ptr_null(getenv("OMP_NUM_THREADS"));
-    python_prepare(with, 2);
+    python_prepare(with, 2, true);
     ck_assert_str_eq(getenv("OMP_NUM_THREADS"), "1");
     setenv("OMP_NUM_THREADS", "3", 1);
-    python_prepare(with, 2);
+    python_prepare(with, 2, true);
     ck_assert_str_eq(getenv("OMP_NUM_THREADS"), "3");
 }
 END_TEST
