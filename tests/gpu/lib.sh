@@ -40,3 +40,28 @@ survives() { # TASK WORD FAULT...: and the bits stay
     suffers "$@"
     as_alone "$1" losses.py "${2#stuck}" "$(reported "$1" steps)"
 }
+
+bounded() { timeout -k 10 "$limit_s" "$@" >>"$work/$task.log" 2>&1 </dev/null; }
+is_back() { past "$1" 26 || ! kill -0 "$launcher"; } # TASK
+# comes_back PROGRAM HABIT: an unchanged script has the bits of plain Python after a kill and after a stop
+comes_back() {
+    program=$programs/$1 task=$2
+    shift
+    export PYTHON_EXEC="$python"
+    bounded "$python" "$program" "$work/$1-plain.notes" "$1" || fail "$1 without onward"
+    hold_end
+    PAUSE_S=0.2 bounded "$onward" torchrun --task "$1" "$program" "$work/$1.notes" "$1" dies &
+    launcher=$!
+    await 200 is_back "$1"
+    "$onward" stop "$1" >>"$work/$1.log" 2>&1 || fail "$1 does not stop"
+    ! wait $launcher || fail "$1 has ended before its stop"
+    release_end
+    [ "$(logged "$1" epoch '.resume_step >= 8' | wc -l)" = 1 ] || fail "$1: no late copy was restored"
+    bounded "$onward" resume "$1" || fail "$1: the resume ended with $?"
+    same_bits "$1-plain" "$1"
+    for key in total contexts; do
+        [ "$(reported "$1" $key)" = "$(reported "$1-plain" $key)" ] || fail "$1: $key is $(reported "$1" $key)"
+    done
+    ! grep warning "$work/$1.log" | grep -v -e 'done again' -e "${named:-done again}" || fail "$1: a warning"
+    double_is_silent
+}

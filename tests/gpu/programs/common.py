@@ -3,7 +3,9 @@ import hashlib
 import json
 import os
 import pathlib
+import signal
 import sys
+import time
 
 import torch
 
@@ -29,6 +31,15 @@ def is_first(name):
     except FileExistsError:
         return False
     return True
+
+
+def pace(step):
+    """Ends a step of a script for comes_back in lib.sh."""
+    time.sleep(float(os.environ.get("PAUSE_S", 0)))
+    if step > 26 and os.path.exists(os.environ.get("TRIAL_END_HELD", "")):  # The stop comes before the end.
+        time.sleep(0.3 * (step - 26))
+    if has("dies") and step == 20 and os.environ["TORCHELASTIC_RESTART_COUNT"] == "0":
+        os.kill(os.getpid(), signal.SIGKILL)
 
 
 def whole(tensor):

@@ -6,14 +6,10 @@ numbered    names its GPU in each call, and never makes it the current one
 lstm        has dropout between the layers of an LSTM, whose random state is cuDNN's
 reseeded    the same, and seeds the generators behind every fourth step
 """
-import os
-import signal
-import time
-
 import torch
 from torch import nn
 
-from common import double, has, report
+from common import double, has, pace, report
 
 
 class Recurrent(nn.LSTM):
@@ -72,9 +68,5 @@ for step in range(50):
     total += train().item()
     if has("reseeded") and step % 4 == 3:
         torch.manual_seed(step)
-    time.sleep(float(os.environ.get("PAUSE_S", 0)))
-    if step > 26 and os.path.exists(os.environ.get("TRIAL_END_HELD", "")):  # The stop comes before the end.
-        time.sleep(0.3 * (step - 26))
-    if has("dies") and step == 20 and os.environ["TORCHELASTIC_RESTART_COUNT"] == "0":
-        os.kill(os.getpid(), signal.SIGKILL)
+    pace(step)
 report(model, total=total, contexts=double.counts()["contexts"] if double else 0)
