@@ -2,6 +2,7 @@
 
 The words choose the loader, the dataset, the memory that the processes share, and the loop.
 """
+import gc
 import importlib
 import multiprocessing
 import os
@@ -108,6 +109,27 @@ def loading():
             update(model, optimizer, x)
         counts.append([int(each) for each in loader.dataset.board.numbers])
     return model, counts
+
+
+class GpuGarbage:
+    """As a tensor that has been used in a second stream."""
+
+    def __init__(self):
+        self.cycle, self.pid = self, os.getpid()
+
+    def __del__(self):
+        if os.getpid() != self.pid:
+            os.abort()
+
+
+def collecting():
+    model, optimizer = begin()
+    loader = DataLoader(torch.randn(8, 4, 4), None, num_workers=1, worker_init_fn=lambda _: gc.collect())
+    gc.disable()
+    GpuGarbage()
+    for x in loader:
+        update(model, optimizer, x)
+    return model
 
 
 if __name__ == "__main__":

@@ -30,6 +30,11 @@ def test_comes_back(task, form):
     comes_back(task, form, [int(each) for each in os.environ.get("RESTORED", "16 21").split()])
 
 
+def test_worker_leaves_the_garbage_of_its_rank_alone(task):
+    made = task("shapes_workers.collecting")
+    assert made.start().status == 0, made.text("work.err")
+
+
 def test_process_that_is_no_fork_needs_no_path_to_onward(task, monkeypatch):
     monkeypatch.delenv("PYTHONPATH", raising=False)
     monkeypatch.setattr(sys, "path", [each for each in sys.path if not os.path.isdir(f"{each}/onward")])

@@ -4,6 +4,7 @@ The child answers only while it waits for the script's next command. Nothing her
 """
 import contextlib
 import fcntl
+import gc
 import os
 import select
 import socket
@@ -172,6 +173,8 @@ def _bootstrap(plain: Any, process: Any, *arguments: Any, **options: Any) -> Any
     if type(line) is Line:  # This process is a fork.
         line._connection.close()
         Server(line.far_end)
+    else:  # A restore leaves garbage with batches, and a fork aborts if it frees memory of its parent's GPU.
+        gc.freeze()
     return plain(process, *arguments, **options)
 
 
