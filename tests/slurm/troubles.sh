@@ -41,12 +41,13 @@ preempt() {
 outlives_troubles() {
     verb="onward $1 --requeue --checkpoint 100000"
     shift
-    begin bug crash 60 "$verb --task bug $*"
+    # A host that crashes first twice is left, so the other one needs each step.
+    begin bug crash 60 "$verb --host-failures 1 --task bug $*"
     job_ends 300 "$job" FAILED 1:0
     said 'step 60 is saved'
     [ "$(record "$job" Restarts)" = 0 ] || fail "a bug has requeued the job"
     rm "$cues/crash"
-    again "$verb --task bug $*"
+    again "$verb --host-failures 1 --task bug $*"
     ends_right
 
     begin outage stale 40 "ONWARD_OUTAGE_LIMIT_S=6 $verb --task outage $*"
