@@ -54,7 +54,7 @@ static double read_processor_s(pid_t pid, const char *file, bool with_children)
            (double)sysconf(_SC_CLK_TCK);
 }
 
-static double read_main_bytes(pid_t pid)
+double activity_read_main_bytes(pid_t pid)
 {
     char file[32];
     snprintf(file, sizeof file, "task/%d/io", (int)pid);
@@ -69,7 +69,8 @@ static struct activity_sample take_sample(pid_t pid)
     if (processor_s < 0)
         return (struct activity_sample){.pid = pid};
     return (struct activity_sample){pid, processor_s, read_moved_bytes(pid, "io"),
-                                    read_processor_s(pid, file, false), read_main_bytes(pid)};
+                                    read_processor_s(pid, file, false),
+                                    activity_read_main_bytes(pid)};
 }
 
 /* Returns what the process has done since the meter's last look. */
@@ -144,7 +145,7 @@ void activity_overlook_writes(struct activity_meter *meter, pid_t pid)
 {
     for (int i = 0; i < meter->count; i++)
         if (meter->samples[i].pid == pid)
-            meter->samples[i].main_bytes = read_main_bytes(pid);
+            meter->samples[i].main_bytes = activity_read_main_bytes(pid);
 }
 
 void activity_clear(struct activity_meter *meter)

@@ -33,6 +33,8 @@ enum activity activity_look(struct activity_meter *meter, pid_t root);
  * was any work but the computing of the roots' main threads. Otherwise moves the roots that have
  * computed to the front of the list, and returns their number. The first look gives 0. */
 int activity_find_busy_roots(struct activity_meter *meter, pid_t *roots, int root_count);
+/* Returns the bytes that the main thread has read and written so far, or 0 if that is unknown. */
+double activity_read_main_bytes(pid_t pid);
 /* The next look leaves out what this process's main thread has moved so far. */
 void activity_overlook_writes(struct activity_meter *meter, pid_t pid);
 void activity_clear(struct activity_meter *meter);

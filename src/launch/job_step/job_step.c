@@ -591,6 +591,8 @@ void job_step_look(struct job_step *step)
     }
     if (!step->settings || start->launcher.pid <= 0)
         return;
+    if (step->settings->mpirun)
+        step_mpirun_end_if_hung(step);
     if (step_start_has_ended(step)) {
         look_at_end(step, now_s);
         return;

@@ -45,6 +45,7 @@ struct step_start {
     bool is_concluded;        /* The members or the supervisor know of the launcher's end. */
     bool has_told_nothing;    /* The user knows that no training has been found so far. */
     bool has_renewed_members; /* They had not met when the step was over. */
+    struct step_mpirun_watch mpirun_watch;
     struct roll_call roll;
     struct keepers_call calls[JOB_STEP_MAX_RANKS]; /* the reports that wait for their answer */
     struct {

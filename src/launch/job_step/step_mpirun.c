@@ -1,12 +1,17 @@
 /* step_mpirun.c - see step_mpirun.h. */
 #include "launch/job_step/step_mpirun.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/job_step.h"
 #include "base/match.h"
+#include "base/process.h"
+#include "base/process/activity.h"
 #include "host/keeper/daemon_agent.h"
 #include "host/rank/rank_setup.h"
 #include "host/rank/ranks.h"
@@ -17,6 +22,8 @@
 #include "launch/mpirun/environment.h"
 #include "launch/mpirun/slots.h"
 #include "store/io/file.h"
+
+enum { LOOK_EVERY_S = 5, MOST_IDLE_LOOKS = 6 };
 
 static void pass(struct mpirun_line *line, const char *option, const char *value)
 {
@@ -188,14 +195,54 @@ int step_mpirun_wrap(const struct job_step *step, const char *input, struct step
                : code;
 }
 
-bool step_mpirun_has_succeeded(const struct job_step *step)
+/* Returns whether each rank has reported its end, and then the wait status of the first failure. */
+static bool have_ranks_ended(const struct job_step *step, int *status)
 {
     char folder[PATH_MAX];
     struct ranks ranks = {.list = NULL};
-    bool has_succeeded =
+    bool have_ended =
         file_join(folder, sizeof folder, step->start.folder, RANKS_FOLDER, NULL) == ONWARD_OK &&
         ranks_init(&ranks, step->settings->mpirun->rank_count, NULL) == ONWARD_OK &&
-        ranks_read(&ranks, folder, NULL) == ONWARD_OK && ranks.succeeded == ranks.count;
+        ranks_read(&ranks, folder, NULL) == ONWARD_OK && ranks.ended == ranks.count;
+    const struct rank *bad =
+        have_ended && ranks.first_bad >= 0 ? &ranks.list[ranks.first_bad] : NULL;
+    *status = bad ? W_EXITCODE(bad->exit_status, bad->signal) : 0;
     ranks_clear(&ranks);
-    return has_succeeded;
+    return have_ended;
+}
+
+bool step_mpirun_has_succeeded(const struct job_step *step)
+{
+    int status;
+    return have_ranks_ended(step, &status) && status == 0;
+}
+
+/* mpirun shares onward's streams. While it has output left, it writes, or waits for their reader or
+ * for a file server, or is stopped. */
+static bool may_have_output(pid_t pid, struct step_mpirun_watch *watch)
+{
+    struct pollfd streams[] = {{STDOUT_FILENO, POLLOUT, 0}, {STDERR_FILENO, POLLOUT, 0}};
+    struct process process;
+    double before_bytes = watch->moved_bytes;
+    watch->moved_bytes = activity_read_main_bytes(pid);
+    return watch->moved_bytes != before_bytes || poll(streams, 2, 0) != 2 ||
+           !process_read(pid, &process) || !strchr("RS", process.state);
+}
+
+/* Looks are counted, since a clock would also run while the job is suspended. */
+void step_mpirun_end_if_hung(struct job_step *step)
+{
+    struct child *mpirun = &step->start.launcher;
+    struct step_mpirun_watch *watch = &step->start.mpirun_watch;
+    int status = 0;
+    if (mpirun->ended || clock_now_s() < watch->due_s)
+        return;
+    watch->due_s = clock_now_s() + LOOK_EVERY_S;
+    bool is_idle = !may_have_output(mpirun->pid, watch) && have_ranks_ended(step, &status);
+    watch->idle_looks = is_idle ? watch->idle_looks + 1 : 0;
+    if (watch->idle_looks < MOST_IDLE_LOOKS)
+        return;
+    task_warn(step->task, "all ranks have ended, but their launcher hangs, so onward ends it");
+    child_finish(mpirun, 0);
+    mpirun->status = status;
 }

@@ -21,6 +21,11 @@ struct step_mpirun {
     uint32_t rank_count; /* of the newest start */
 };
 
+struct step_mpirun_watch {
+    double due_s, moved_bytes;
+    int idle_looks; /* in a row, after the end of all ranks */
+};
+
 /* Decides the number of ranks and their cores. `hosts` are the task's, or "". */
 int step_mpirun_plan(struct step_mpirun *mpirun, const char *hosts, struct error *error);
 void step_mpirun_clear(struct step_mpirun *mpirun);
@@ -33,5 +38,8 @@ int step_mpirun_wrap(const struct job_step *step, const char *input, struct step
 /* mpirun ends with 0 after it has lost a host, too. Returns whether each rank has reported its
  * success. */
 bool step_mpirun_has_succeeded(const struct job_step *step);
+/* mpirun can hang after its last rank. It is killed once it has had no output to pass on for half a
+ * minute, and then counts as ended with the ranks' status. Call this in each turn. */
+void step_mpirun_end_if_hung(struct job_step *step);
 
 #endif
