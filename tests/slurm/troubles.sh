@@ -41,13 +41,13 @@ preempt() {
 outlives_troubles() {
     verb="onward $1 --requeue --checkpoint 100000"
     shift
-    # A host that crashes first twice is left, so the other one needs each step.
-    begin bug crash 60 "$verb --host-failures 1 --task bug $*"
+    begin bug crash 60 "$verb --task bug $*"
     job_ends 300 "$job" FAILED 1:0
     said 'step 60 is saved'
     [ "$(record "$job" Restarts)" = 0 ] || fail "a bug has requeued the job"
+    ! grep -q quarantined "$work/$task.log" || fail "a host is blamed for a bug"
     rm "$cues/crash"
-    again "$verb --host-failures 1 --task bug $*"
+    again "$verb --task bug $*"
     ends_right
 
     begin outage stale 40 "ONWARD_OUTAGE_LIMIT_S=6 $verb --task outage $*"

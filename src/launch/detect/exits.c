@@ -101,6 +101,20 @@ void exits_lose_host(struct exits *exits, const char *host)
 
 /* When the connection to a dead peer is reset, Open MPI aborts with MPI_ERR_UNKNOWN. mpirun may
  * learn of that abort before it learns of the death. */
+bool exits_crashed_alike(const struct exits *exits)
+{
+    const struct notice *first = NULL;
+    for (uint32_t i = 0; i < exits->count; i++) {
+        const struct notice *each = &exits->list[i].notice;
+        if (each->signal != SIGSEGV && each->signal != SIGFPE && each->signal != SIGILL)
+            continue;
+        first = first ? first : each;
+        if (each->signal == first->signal && strcmp(each->host, first->host) != 0)
+            return true;
+    }
+    return false;
+}
+
 const struct process_exit *exits_cause(const struct exits *exits, int exit_status)
 {
     enum { SOCKET_CLOSED = 14 };

@@ -52,6 +52,10 @@ const struct process_exit *exits_first(const struct exits *exits);
 /* Returns the process whose end made mpirun exit with this status, or NULL. */
 const struct process_exit *exits_cause(const struct exits *exits, int exit_status);
 
+/* Returns whether processes on two hosts have crashed by the same fault of their own code. SIGABRT
+ * is none, because libraries abort when a peer has died. */
+bool exits_crashed_alike(const struct exits *exits);
+
 /* Returns the next ended process that MPI should have reported to the waiting members by now, or
  * that has caused a member's request (enum notice_request), or NULL. The caller marks it as
  * settled, or takes mpirun down. */

@@ -96,7 +96,8 @@ bool cause_sees_outage(const struct cause *cause)
 bool cause_excuses_hosts(const struct cause *cause)
 {
     const struct program_failure failure = diagnose(cause, &(int){0});
-    return (failure.is_known && cause->diagnosis.is_seconded) || cause_sees_outage(cause) ||
+    return (failure.is_known && diagnosis_is_seconded(&cause->diagnosis, cause->monitor)) ||
+           cause_sees_outage(cause) ||
            supervisor_sees_bug(&cause->task->supervisor, &failure,
                                monitor_newest_step(cause->monitor));
 }

@@ -57,6 +57,13 @@ void diagnosis_take_call(struct diagnosis *diagnosis, const json_t *call)
     diagnosis->errno_value = (int)event_number(call, "errno");
 }
 
+/* The first crash ends a start with fixed ranks, so all crashes of that start belong together. */
+bool diagnosis_is_seconded(const struct diagnosis *diagnosis, const struct monitor *monitor)
+{
+    return diagnosis->is_seconded || (monitor->task->settings->has_fixed_ranks &&
+                                      exits_crashed_alike(&monitor->detector.exits));
+}
+
 /* Whether the task could go on without any one host. A failed setup is more often an outage, so
  * only a spare host counts then. */
 static bool can_avoid_host(const struct task *task, bool is_early)
@@ -125,7 +132,8 @@ struct program_failure diagnosis_make(const struct diagnosis *diagnosis,
         .has_fault = outage_is_fault(*errno_value),
         .lacks_file = *errno_value == ENOENT,
         .is_early = found.is_early,
-        .may_be_host = task->places->count > 1 && *errno_value == 0 && !found.is_seconded &&
+        .may_be_host = task->places->count > 1 && *errno_value == 0 &&
+                       !diagnosis_is_seconded(&found, monitor) &&
                        (found.is_of_device || can_avoid_host(task, found.is_early)),
         .signature = found.signature};
 }

@@ -12,7 +12,7 @@ struct diagnosis {
     bool is_of_rank;   /* Its member has told of it. The other fields are 0 otherwise. */
     bool is_early;     /* at a place that the task has passed before */
     bool is_of_device; /* The error speaks of a GPU, of memory, or of a helper's death. */
-    bool is_seconded;  /* A rank on another host has had the same error, so no host explains it. */
+    bool is_seconded;  /* A rank on another host has told of the same error. */
     char host[RUNDIR_HOST_BYTES];
     int exit_status;    /* 0: unknown, or a signal */
     bool has_bus_error; /* A mapped file that cannot be read gives SIGBUS, and no errno. */
@@ -25,6 +25,9 @@ struct diagnosis {
 void diagnosis_take_event(struct diagnosis *diagnosis, const json_t *event);
 /* Takes the call by which a member tells how its rank has ended. */
 void diagnosis_take_call(struct diagnosis *diagnosis, const json_t *call);
+
+/* Returns whether ranks on several hosts have failed alike, so that no host explains it. */
+bool diagnosis_is_seconded(const struct diagnosis *diagnosis, const struct monitor *monitor);
 
 /* Call this only if no host is lost. *errno_value gets the error that the program has met, or 0. */
 struct program_failure diagnosis_make(const struct diagnosis *diagnosis,

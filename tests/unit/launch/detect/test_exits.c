@@ -1,4 +1,5 @@
 /* test_exits.c - whose end the others wait for in vain; with time as the test has it. */
+#include <signal.h>
 #include <stdio.h>
 
 #include "beats_fixture.h"
@@ -186,6 +187,28 @@ START_TEST(tells_many_hosts_apart)
 }
 END_TEST
 
+static const struct {
+    int32_t first_signal, second_signal;
+    char second_host;
+    bool is_alike;
+} crashes[] = {{SIGSEGV, SIGSEGV, 'b', true},  {SIGFPE, SIGFPE, 'b', true},
+               {SIGSEGV, SIGSEGV, 'a', false}, {SIGSEGV, SIGILL, 'b', false},
+               {SIGABRT, SIGABRT, 'b', false}, {SIGKILL, SIGKILL, 'b', false}};
+
+START_TEST(sees_the_same_crash_on_two_hosts)
+{
+    struct notice second = {.incarnation = 2,
+                            .pid = 7,
+                            .ended = true,
+                            .signal = crashes[_i].second_signal,
+                            .host = {crashes[_i].second_host}};
+    end(1, 0, crashes[_i].first_signal);
+    ck_assert(!exits_crashed_alike(&exits));
+    exits_take(&exits, &second, now_s);
+    ck_assert(exits_crashed_alike(&exits) == crashes[_i].is_alike);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("exits");
@@ -200,6 +223,8 @@ int main(void)
     tcase_add_test(test, remembers_the_first_end);
     tcase_add_test(test, tells_many_hosts_apart);
     tcase_add_loop_test(test, says_how_a_process_ended, 0, sizeof ends / sizeof *ends);
+    tcase_add_loop_test(test, sees_the_same_crash_on_two_hosts, 0,
+                        sizeof crashes / sizeof *crashes);
     suite_add_tcase(suite, test);
     return run_suite(suite);
 }
