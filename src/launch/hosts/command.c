@@ -124,15 +124,16 @@ static void add_hosts(struct list *list, const char *option, const struct hosts 
     list->text_bytes--;
 }
 
-/* Idle time, interval and number of probes of TCP's keepalive, which add up to detect_s. */
+/* Idle time, interval and number of probes of TCP's keepalive, which add up to at most detect_s.
+ * The idle time may be over when a cable fails, so the probes alone must last for half of detect_s.
+ * Only then can the supervisor tell whether most hosts have fallen silent (host_states.c). */
 static void add_keepalive(struct list *list, const struct command_hosts *over)
 {
     static const char *const names[] = {"time", "intvl", "probes"};
     int detect_s = over->detect_s < 3 ? 3 : over->detect_s > 86400 ? 86400 : (int)over->detect_s;
-    int interval_s = detect_s < 8 ? 1 : detect_s / 4;
+    int interval_s = detect_s < 8 ? 1 : detect_s / 8;
     const char *prefix = list->dialect->keepalive ? list->dialect->keepalive : over->keepalive;
-    int values[] = {detect_s - 1 - 2 * interval_s, interval_s, 2};
-    values[0] = values[0] < 1 ? 1 : values[0];
+    int values[] = {interval_s, interval_s, detect_s < 5 ? 2 : (detect_s - 1) / interval_s - 1};
     for (int i = 0; *prefix && i < 3; i++) {
         add(list, list->dialect->parameter);
         add_text(list, "%s_keepalive_%s", prefix, names[i]);

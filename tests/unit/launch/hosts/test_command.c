@@ -137,8 +137,8 @@ START_TEST(builds_the_command_over_hosts)
               "--bind-to none --host n0:4,n1:1 --map-by slot:OVERSUBSCRIBE --mca "
               "btl_tcp_if_include 10.1.0.0/24 --mca mpi_add_procs_cutoff 1000000 --prtemca plm ssh "
               "--prtemca plm_ssh_agent ssh -q "
-              "--prtemca plm_ssh_no_tree_spawn 1 --prtemca oob_tcp_keepalive_time 2 --prtemca "
-              "oob_tcp_keepalive_intvl 1 --prtemca oob_tcp_keepalive_probes 2 --prtemca "
+              "--prtemca plm_ssh_no_tree_spawn 1 --prtemca oob_tcp_keepalive_time 1 --prtemca "
+              "oob_tcp_keepalive_intvl 1 --prtemca oob_tcp_keepalive_probes 3 --prtemca "
               "prte_launch_agent env ONWARD_TASK=t 'ONWARD_DIR=/a b' ONWARD_INCARNATION=3 prted "
               "--mca mpi_yield_when_idle 1 " UNIQUE "prog");
     over.subnets = over.keepalive = "";
@@ -151,7 +151,39 @@ START_TEST(builds_the_command_over_hosts)
     settings.dialect = dialect_of_wheel();
     build(&settings, text, sizeof text);
     ck_assert_ptr_nonnull(strstr(text, " ONWARD_INCARNATION=3 '/my wheel/bin/prted' "));
-    ck_assert_ptr_nonnull(strstr(text, " oob_tcp_keepalive_time 2 "));
+    ck_assert_ptr_nonnull(strstr(text, " oob_tcp_keepalive_time 1 "));
+    hosts_clear(&hosts);
+}
+END_TEST
+
+static long find_keepalive(const char *text, const char *name)
+{
+    ck_assert_ptr_nonnull(strstr(text, name));
+    return strtol(strstr(text, name) + strlen(name), NULL, 10);
+}
+
+START_TEST(breaks_a_silent_connection_in_the_second_half_of_detect)
+{
+    static const char *const program[] = {"prog"};
+    char text[4096];
+    struct hosts hosts = {.list = NULL};
+    struct command_hosts over = {.hosts = &hosts,
+                                 .agent = "ssh",
+                                 .subnets = "",
+                                 .task = "t",
+                                 .base = "/",
+                                 .keepalive = "prte"};
+    struct command_settings settings = {
+        .mpirun = "/m", .rank_count = 2, .program = program, .program_count = 1, .over = &over};
+    ck_assert_int_eq(hosts_parse_list("n0:1,n1:1", "--hosts", &hosts, NULL), ONWARD_OK);
+    for (int detect_s = 3; detect_s <= 600; detect_s++) {
+        over.detect_s = detect_s;
+        build(&settings, text, sizeof text);
+        long probes_s =
+            find_keepalive(text, "keepalive_intvl") * find_keepalive(text, "keepalive_probes");
+        ck_assert_int_ge(2 * probes_s, detect_s);
+        ck_assert_int_le(find_keepalive(text, "keepalive_time") + probes_s, detect_s);
+    }
     hosts_clear(&hosts);
 }
 END_TEST
@@ -162,8 +194,8 @@ static const struct {
 } other_versions[] = {
     {"mpirun (Open MPI) 4.1.4",
      "-n 3 --bind-to none --host n0:3,n1:1 --map-by slot:OVERSUBSCRIBE --mca plm rsh --mca "
-     "plm_rsh_agent ssh --mca plm_rsh_no_tree_spawn 1 --mca oob_tcp_keepalive_time 2 --mca "
-     "oob_tcp_keepalive_intvl 1 --mca oob_tcp_keepalive_probes 2 --mca orte_launch_agent env "
+     "plm_rsh_agent ssh --mca plm_rsh_no_tree_spawn 1 --mca oob_tcp_keepalive_time 1 --mca "
+     "oob_tcp_keepalive_intvl 1 --mca oob_tcp_keepalive_probes 3 --mca orte_launch_agent env "
      "ONWARD_TASK=t 'ONWARD_DIR=/a' ONWARD_INCARNATION=0 orted --mca mpi_yield_when_idle 1 " UNIQUE
      "prog"},
     {"HYDRA build details:", "-n 3 -hosts n0:2,n1:1 -launcher rsh -launcher-exec ssh prog"},
@@ -361,6 +393,7 @@ int main(void)
     LOOP(tests, fixed_ranks_keep_their_hosts, restarts);
     LOOP(tests, finds_shared_networks, networks);
     tcase_add_test(tests, finds_a_place_by_another_name);
+    tcase_add_test(tests, breaks_a_silent_connection_in_the_second_half_of_detect);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
