@@ -99,8 +99,6 @@ void exits_lose_host(struct exits *exits, const char *host)
         each->is_of_lost_host = each->is_told = true;
 }
 
-/* When the connection to a dead peer is reset, Open MPI aborts with MPI_ERR_UNKNOWN. mpirun may
- * learn of that abort before it learns of the death. */
 bool exits_crashed_alike(const struct exits *exits)
 {
     const struct notice *first = NULL;
@@ -115,6 +113,8 @@ bool exits_crashed_alike(const struct exits *exits)
     return false;
 }
 
+/* When the connection to a dead peer is reset, Open MPI aborts with MPI_ERR_UNKNOWN. mpirun may
+ * learn of that abort before it learns of the death. */
 const struct process_exit *exits_cause(const struct exits *exits, int exit_status)
 {
     enum { SOCKET_CLOSED = 14 };

@@ -1,6 +1,7 @@
 /* step_mpirun.c - see step_mpirun.h. */
 #include "launch/job_step/step_mpirun.h"
 
+#include <math.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +24,7 @@
 #include "launch/mpirun/slots.h"
 #include "store/io/file.h"
 
-enum { LOOK_EVERY_S = 5, MOST_IDLE_LOOKS = 6 };
+static const double look_every_s = 5, idle_limit_s = 30;
 
 static void pass(struct mpirun_line *line, const char *option, const char *value)
 {
@@ -229,7 +230,8 @@ static bool may_have_output(pid_t pid, struct step_mpirun_watch *watch)
            !process_read(pid, &process) || !strchr("RS", process.state);
 }
 
-/* Looks are counted, since a clock would also run while the job is suspended. */
+/* Looks are counted, since a clock would also run while the job is suspended. A silent host may
+ * hold output too, and must be found first. */
 void step_mpirun_end_if_hung(struct job_step *step)
 {
     struct child *mpirun = &step->start.launcher;
@@ -237,10 +239,10 @@ void step_mpirun_end_if_hung(struct job_step *step)
     int status = 0;
     if (mpirun->ended || clock_now_s() < watch->due_s)
         return;
-    watch->due_s = clock_now_s() + LOOK_EVERY_S;
+    watch->due_s = clock_now_s() + look_every_s;
     bool is_idle = !may_have_output(mpirun->pid, watch) && have_ranks_ended(step, &status);
     watch->idle_looks = is_idle ? watch->idle_looks + 1 : 0;
-    if (watch->idle_looks < MOST_IDLE_LOOKS)
+    if (watch->idle_looks * look_every_s < fmax(idle_limit_s, 2 * step->task->settings->detect_s))
         return;
     task_warn(step->task, "all ranks have ended, but their launcher hangs, so onward ends it");
     child_finish(mpirun, 0);

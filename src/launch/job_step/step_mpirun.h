@@ -38,8 +38,8 @@ int step_mpirun_wrap(const struct job_step *step, const char *input, struct step
 /* mpirun ends with 0 after it has lost a host, too. Returns whether each rank has reported its
  * success. */
 bool step_mpirun_has_succeeded(const struct job_step *step);
-/* mpirun can hang after its last rank. It is killed once it has had no output to pass on for half a
- * minute, and then counts as ended with the ranks' status. Call this in each turn. */
+/* mpirun can hang after its last rank. It is killed once it has had no output to pass on for a
+ * while, and then counts as ended with the ranks' status. Call this in each turn. */
 void step_mpirun_end_if_hung(struct job_step *step);
 
 #endif
