@@ -43,6 +43,8 @@ int ranks_directory(const char *run, int64_t incarnation, char *path, size_t pat
 
 /* Reads every host's file in the directory. Malformed lines and ranks out of range are skipped. */
 int ranks_read(struct ranks *ranks, const char *directory, struct error *error);
+/* The pause between two reads, so that the file server's load does not grow with the hosts. */
+#define RANKS_READ_S_PER_HOST 0.025
 
 /* Adds facts from another source about a rank whose lines could not be written. Facts already read
  * from lines are kept. */

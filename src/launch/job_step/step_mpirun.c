@@ -239,10 +239,12 @@ void step_mpirun_end_if_hung(struct job_step *step)
     int status = 0;
     if (mpirun->ended || clock_now_s() < watch->due_s)
         return;
-    watch->due_s = clock_now_s() + look_every_s;
+    double period_s = fmax(look_every_s, RANKS_READ_S_PER_HOST * step->task->places->count);
+    watch->due_s = clock_now_s() + period_s;
     bool is_idle = !may_have_output(mpirun->pid, watch) && have_ranks_ended(step, &status);
     watch->idle_looks = is_idle ? watch->idle_looks + 1 : 0;
-    if (watch->idle_looks * look_every_s < fmax(idle_limit_s, 2 * step->task->settings->detect_s))
+    double idle_s = (watch->idle_looks - 1) * period_s;
+    if (idle_s < fmax(idle_limit_s, 2 * step->task->settings->detect_s))
         return;
     task_warn(step->task, "all ranks have ended, but their launcher hangs, so onward ends it");
     child_finish(mpirun, 0);

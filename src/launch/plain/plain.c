@@ -21,8 +21,6 @@
 
 static const double warned_s = 10;
 static const double look_every_s = 0.2, report_limit_s = 3, default_end_limit_s = 5;
-/* Each host has a file, and the file server's load must not grow with their number. */
-static const double read_s_per_host = 0.025;
 /* A run of this length is not taken for stuck if no restart files exist. */
 static const double long_run_s = 60;
 
@@ -375,7 +373,7 @@ bool plain_turn(struct plain *plain, const struct exits *exits, bool is_gone)
     plain->look_s = now_s + look_every_s;
     if (is_gone || now_s >= plain->read_s) { /* The files only make up for lost notices. */
         ranks_read(&plain->ranks, plain->directory, NULL); /* After an error a later turn reads. */
-        plain->read_s = now_s + read_s_per_host * plain->task->places->count;
+        plain->read_s = now_s + RANKS_READ_S_PER_HOST * plain->task->places->count;
     }
     add_notices(plain, exits);
     if (!plain->opened && plain->ranks.begun == plain->ranks.count)
