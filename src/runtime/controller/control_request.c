@@ -263,11 +263,14 @@ static void answer(struct onward *ow, struct run_request *request)
 
 void control_stop_for_signal(struct onward *ow)
 {
+    const char *cause = ow->control->signal.cause;
     if (controller_is_stopping(ow->control->core))
         return;
-    say("SIGTERM: task %s stops, with a checkpoint if the time allows", ow->options.task);
+    say("%s: task %s stops, with a checkpoint if the time allows", cause, ow->options.task);
     control_stay_awake(ow, duration_ns(1)); /* mpirun may soon kill its ranks. */
-    answer(ow, &(struct run_request){.request = "stop", .by = "SIGTERM"});
+    struct run_request request = {.request = "stop"};
+    snprintf(request.by, sizeof request.by, "%s", cause);
+    answer(ow, &request);
 }
 
 bool control_take_request(struct onward *ow)

@@ -1,11 +1,13 @@
 /* control_signal.c - see control_signal.h. */
 #include "runtime/controller/control_signal.h"
 
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/process.h"
 #include "base/process/detached.h"
 #include "runtime/controller/control.h"
+#include "runtime/controller/mpirun_hold.h"
 #include "runtime/member/deferred_signals.h"
 #include "store/checkpoint/flush.h"
 
@@ -15,6 +17,7 @@ static const double look_s = 0.02, kill_limit_s = 2;
 struct late_flush {
     const struct onward *ow;
     pid_t controller;
+    struct mpirun_hold hold;
 };
 
 static bool flush(const struct onward *ow)
@@ -35,6 +38,7 @@ static bool is_alive(pid_t pid)
 static void flush_later(void *context)
 {
     const struct late_flush *late = context;
+    mpirun_hold_share(&late->hold);
     for (double end_s = clock_now_s() + kill_limit_s; is_alive(late->controller); sleep_s(look_s))
         if (clock_now_s() > end_s)
             return;
@@ -43,11 +47,12 @@ static void flush_later(void *context)
 }
 
 /* Workers with short steps overwrite their copy while it is read, until they are dead. */
-static void flush_now_or_later(void *ow)
+static void flush_now_or_later(void *context)
 {
-    struct late_flush late = {ow, getppid()};
-    if (!flush(ow))
-        (void)detached_call(flush_later, &late, FLUSH_LIMIT_S, false);
+    struct late_flush *late = context;
+    mpirun_hold_share(&late->hold);
+    if (!flush(late->ow))
+        (void)detached_call(flush_later, late, FLUSH_LIMIT_S, false);
 }
 
 /* The fork shares the task's lock, so the next run cannot begin before it has ended. After any
@@ -55,9 +60,16 @@ static void flush_now_or_later(void *ow)
 static void watch(void *context)
 {
     struct onward *ow = context;
-    deferred_signals_await_stop();
-    if (!ow->control->signal.is_closing)
-        (void)detached_call(flush_now_or_later, ow, FLUSH_LIMIT_S, true);
+    struct control_signal *signal = &ow->control->signal;
+    struct late_flush late = {.ow = ow, .controller = getpid()};
+    eventfd_t count;
+    mpirun_hold_begin(&late.hold);
+    signal->cause =
+        mpirun_hold_await(&late.hold, deferred_signals_stops()) ? "mpirun's end" : "SIGTERM";
+    (void)eventfd_read(deferred_signals_stops(), &count);
+    bool has_forked =
+        !signal->is_closing && detached_call(flush_now_or_later, &late, FLUSH_LIMIT_S, true);
+    mpirun_hold_end(&late.hold, has_forked);
 }
 
 bool control_take_signal(struct onward *ow)
@@ -65,7 +77,7 @@ bool control_take_signal(struct onward *ow)
     struct control_signal *signal = &ow->control->signal;
     if (!signal->is_watching) {
         signal->is_watching =
-            deferred_signals_catches_stop() &&
+            deferred_signals_stops() >= 0 &&
             background_begin(&signal->task, BACKGROUND_NORMAL, watch, ow, NULL) == ONWARD_OK;
         return false;
     }
@@ -82,6 +94,6 @@ void control_release_signal(struct onward *ow)
     if (!signal->is_watching)
         return;
     signal->is_closing = true;
-    deferred_signals_end_wait();
+    eventfd_write(deferred_signals_stops(), 1);
     background_end(&signal->task);
 }

@@ -37,6 +37,8 @@ libruntime_la_SOURCES += \
 	src/runtime/controller/epoch.h \
 	src/runtime/controller/free_slots.c \
 	src/runtime/controller/free_slots.h \
+	src/runtime/controller/mpirun_hold.c \
+	src/runtime/controller/mpirun_hold.h \
 	src/runtime/controller/service.c \
 	src/runtime/controller/service.h \
 	src/runtime/controller/spawn.c \

@@ -3,14 +3,14 @@
 #include "runtime/member/deferred_signals.h"
 
 #include <dlfcn.h>
-#include <errno.h>
 #include <pthread.h>
-#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/shield.h"
@@ -25,8 +25,8 @@ static const double look_every_s = 0.01;
 /* Slurm and mpirun both send a SIGTERM. A much later one comes from an impatient person. */
 static const double same_stop_s = 5;
 
-static bool is_open, catches_stop;
-static sem_t stops;
+static bool is_open;
+static atomic_int stops = -1;
 static double look_s;
 static struct deferred {
     atomic_bool has_come;
@@ -88,7 +88,7 @@ static void defer_stop(int number)
     static double first_s;
     first_s = first_s > 0 ? first_s : clock_now_s();
     defer(number);
-    sem_post(&stops);
+    eventfd_write(stops, 1);
     mpirun_status_allow(); /* An mpirun that ends its ranks has a status of its own. */
     if (clock_now_s() > first_s + same_stop_s && signal(number, SIG_DFL) != SIG_ERR)
         raise(number);
@@ -116,32 +116,23 @@ void deferred_signals_catch_stop(void)
     struct sigaction before;
     if (is_open || sigaction(SIGTERM, NULL, &before) != 0 || is_programs_own(&before))
         return;
+    if ((stops = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0)
+        return;
     pthread_atfork(NULL, NULL, release_stop); /* Without it, a child needs a second signal. */
-    catches_stop = true;
-    sem_init(&stops, 0, 0);
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = defer_stop, .sa_flags = SA_RESTART}, NULL);
 }
 
-bool deferred_signals_catches_stop(void)
+int deferred_signals_stops(void)
 {
-    return catches_stop;
-}
-
-void deferred_signals_await_stop(void)
-{
-    while (sem_wait(&stops) != 0 && errno == EINTR)
-        continue;
-}
-
-void deferred_signals_end_wait(void)
-{
-    sem_post(&stops);
+    return stops;
 }
 
 void deferred_signals_close(void)
 {
     release_stop();
-    catches_stop = false;
+    int fd = atomic_exchange(&stops, -1);
+    if (fd >= 0)
+        close(fd);
 }
 
 static void deliver(struct deferred *deferred, int number)

@@ -10,18 +10,14 @@
 #ifndef RUNTIME_MEMBER_DEFERRED_SIGNALS_H
 #define RUNTIME_MEMBER_DEFERRED_SIGNALS_H
 
-#include <stdbool.h>
-
 /* Call this before threads start. Does nothing without a shield and fixed ranks, or if repeated. */
 void deferred_signals_open(void);
 
 /* Without a launcher, any member defers SIGTERM in that way, unless its program has a handler. The
  * controller takes the signal as a request to stop. A much later SIGTERM kills at once. */
 void deferred_signals_catch_stop(void);
-bool deferred_signals_catches_stop(void);
-/* The first waits for such a SIGTERM, or for a call of the second. */
-void deferred_signals_await_stop(void);
-void deferred_signals_end_wait(void);
+/* Returns an eventfd that counts such signals and does not block, or -1 if none is caught. */
+int deferred_signals_stops(void);
 void deferred_signals_close(void);
 
 /* Call this from the same thread, as each step begins. */

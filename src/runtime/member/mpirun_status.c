@@ -18,16 +18,19 @@
 #include "base/process.h"
 #include "store/io/file.h"
 
-enum { MOST_WRAPPERS = 8, RENEW_EVERY_MS = 3600 * 1000 };
+enum { MOST_WRAPPERS = 8 };
 
 static struct {
-    char session[PATH_MAX], folder[PATH_MAX + 32], file[PATH_MAX + 64];
+    /* `watched` holds only `folder`, which has the files of all members of this host. */
+    char session[PATH_MAX], watched[PATH_MAX + 16], folder[PATH_MAX + 32], file[PATH_MAX + 64];
     pid_t member; /* 0: nothing is guarded. A fork has another ID. */
     int fifo;     /* The file is a FIFO. A byte in it asks this member to let mpirun go. */
     int mpirun;   /* a pidfd, or -1 before Linux 5.3, where nothing is cleaned up */
+    pid_t mpirun_pid;
+    atomic_bool is_over; /* The file is removed. */
     struct background_task cleaner;
 } guard;
-static atomic_int request = -1; /* the folder's descriptor, which carries the request */
+static atomic_int request = -1; /* the descriptor of `watched`, which carries the request */
 
 /* Returns 0 below a daemon. A shell may stand between a rank and mpirun. */
 static pid_t find_mpirun(void)
@@ -55,23 +58,23 @@ static void remove_shared_memory(void)
         fclose(maps);
 }
 
-static void remove_folder(void)
+static void remove_file(void)
 {
     mpirun_status_allow();
-    file_remove_tree(guard.folder);
+    guard.is_over = true;
+    unlink(guard.file);
 }
 
-/* Removes what the killed mpirun would have removed. Until then the file stays young, so that no
- * cleaner of /tmp takes it. */
+/* Removes what the killed mpirun would have removed. */
 static void clean_up(void *unused)
 {
     struct pollfd events[] = {{guard.fifo, POLLIN, 0}, {guard.mpirun, POLLIN, 0}};
     (void)unused;
-    while (poll(events, 2, RENEW_EVERY_MS) <= 0)
+    while (poll(events, 2, MPIRUN_STATUS_RENEW_EVERY_MS) <= 0)
         utimensat(AT_FDCWD, guard.file, NULL, 0);
-    bool has_killed = request >= 0 && access(guard.file, F_OK) != 0;
-    remove_folder();
-    if (!has_killed)
+    bool was_killed = request >= 0 && events[1].revents != 0;
+    remove_file();
+    if (!was_killed)
         return;
     remove_shared_memory();
     file_remove_tree(guard.session);
@@ -88,7 +91,7 @@ static void close_descriptors(void)
 /* F_NOTIFY makes the caller the receiver of the signal, so F_SETOWN comes last. */
 static bool request_kill(pid_t mpirun)
 {
-    request = open(guard.folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    request = open(guard.watched, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return request >= 0 && fcntl(request, F_SETSIG, SIGKILL) == 0 &&
            fcntl(request, F_NOTIFY, DN_DELETE) == 0 && fcntl(request, F_SETOWN, mpirun) == 0;
 }
@@ -102,9 +105,14 @@ void mpirun_status_guard(void)
     if (mpirun == 0 || !session || !strrchr(session, '/') || !strstr(strrchr(session, '/'), mark))
         return;
     snprintf(guard.session, sizeof guard.session, "%s", session);
-    snprintf(guard.folder, sizeof guard.folder, "%s/onward.%ld", guard.session, (long)getpid());
-    snprintf(guard.file, sizeof guard.file, "%s/unfinished", guard.folder);
-    bool is_made = mkdir(guard.folder, 0700) == 0 && mkfifo(guard.file, 0600) == 0;
+    snprintf(guard.watched, sizeof guard.watched, "%s/onward", guard.session);
+    snprintf(guard.folder, sizeof guard.folder, "%s/unfinished", guard.watched);
+    snprintf(guard.file, sizeof guard.file, "%s/%ld", guard.folder, (long)getpid());
+    (void)mkdir(guard.watched, 0700); /* Another member may have made these. */
+    (void)mkdir(guard.folder, 0700);
+    bool is_made = mkfifo(guard.file, 0600) == 0;
+    guard.mpirun_pid = mpirun;
+    guard.is_over = false;
     guard.fifo = is_made ? open(guard.file, O_RDWR | O_NONBLOCK | O_CLOEXEC) : -1;
     guard.mpirun = portable_pidfd_open(mpirun);
     if (guard.fifo >= 0 && request_kill(mpirun) &&
@@ -112,8 +120,14 @@ void mpirun_status_guard(void)
         guard.member = getpid();
         return;
     }
-    remove_folder();
+    remove_file();
     close_descriptors();
+}
+
+const char *mpirun_status_folder(pid_t *mpirun)
+{
+    *mpirun = guard.mpirun_pid;
+    return guard.mpirun_pid > 0 && !guard.is_over ? guard.folder : NULL;
 }
 
 void mpirun_status_allow(void)
@@ -127,10 +141,10 @@ void mpirun_status_allow(void)
 void mpirun_status_allow_on_host(void)
 {
     static const double limit_s = 1, look_every_s = 0.005;
-    char pattern[PATH_MAX + 32];
+    char pattern[PATH_MAX + 64];
     glob_t files;
     double end_s = clock_now_s() + limit_s;
-    snprintf(pattern, sizeof pattern, "%s/onward.*/unfinished", guard.session);
+    snprintf(pattern, sizeof pattern, "%s/[0-9]*", guard.folder);
     if (guard.member != getpid() || glob(pattern, 0, NULL, &files) != 0)
         return;
     for (char **file = files.gl_pathv; *file; file++) {
