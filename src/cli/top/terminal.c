@@ -1,8 +1,8 @@
 /* terminal.c - the terminal while a live view has it, by ncurses.
  *
- * ncurses handles Ctrl-Z and a new size by itself. For a signal that ends the view it would exit
- * with status 1, and leave a verb running that a key has started. So those signals are taken here.
- */
+ * ncurses handles a new size by itself. For a signal that ends the view it would exit with status
+ * 1, and leave a verb running that a key has started. And it would lose a Ctrl-Z that comes while
+ * it draws. So those signals are taken here. */
 #define NCURSES_WIDECHAR 1
 #include "cli/top/terminal.h"
 
@@ -25,7 +25,7 @@ static const struct {
               [STYLE_BAD] = {A_BOLD, A_BOLD, COLOR_RED},
               [STYLE_CURVE] = {A_NORMAL, A_NORMAL, COLOR_CYAN}};
 
-static volatile sig_atomic_t ended_by;
+static volatile sig_atomic_t ended_by, is_suspended;
 static bool uses_colours;
 
 static void note_end(int number)
@@ -33,14 +33,35 @@ static void note_end(int number)
     ended_by = number;
 }
 
+static void note_suspension(int number)
+{
+    is_suspended = number;
+}
+
+static void take_suspension(void (*handler)(int))
+{
+    sigaction(SIGTSTP, &(struct sigaction){.sa_handler = handler, .sa_flags = SA_RESTART}, NULL);
+}
+
+/* The next picture takes the terminal back. */
+static void suspend(void)
+{
+    is_suspended = 0;
+    endwin();
+    take_suspension(SIG_DFL);
+    raise(SIGTSTP);
+    take_suspension(note_suspension);
+}
+
 bool terminal_enter(void)
 {
     static const int ending[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
     const char *no_colour = getenv("NO_COLOR");
-    if (!isatty(STDOUT_FILENO) || !isatty(STDIN_FILENO) || !newterm(NULL, stdout, stdin))
+    if (!isatty(STDOUT_FILENO) || !isatty(STDIN_FILENO))
         return false;
-    if (!tigetstr("cup")) { /* The terminal cannot move its cursor. */
-        endwin();
+    take_suspension(note_suspension); /* ncurses leaves a handler alone that it finds. */
+    if (!newterm(NULL, stdout, stdin) || !tigetstr("cup")) { /* "cup" moves the cursor. */
+        terminal_leave();
         return false;
     }
     for (size_t i = 0; i < sizeof ending / sizeof *ending; i++)
@@ -59,6 +80,7 @@ bool terminal_enter(void)
 void terminal_leave(void)
 {
     endwin();
+    take_suspension(SIG_DFL);
 }
 
 void terminal_size(int *rows, int *columns)
@@ -82,7 +104,9 @@ void terminal_draw(const struct screen *screen)
 int terminal_key(double wait_s)
 {
     timeout((int)(wait_s * 1000));
-    int key = ended_by ? ERR : getch();
+    int key = ended_by || is_suspended ? ERR : getch();
+    if (key == ERR && is_suspended)
+        suspend();
     if (key == ERR && !isatty(STDIN_FILENO))
         ended_by = SIGHUP;
     switch (key) {

@@ -144,6 +144,8 @@ def main() -> None:
     terminal = Terminal(10, 40, f"{onward} top {task}; echo status $?.; fg; echo status $?.")
     terminal.wait("(?s)step .*2 workers.*loss.*worker ranks 0 1")
     terminal.wait(r"^(.*\n){9}s=stop")
+    terminal.type("\x13")  # Ctrl-S blocks the output, so that Ctrl-Z comes while a picture is drawn.
+    time.sleep(2)
     terminal.type("\x1a")
     terminal.wait_text(f"status {128 + signal.SIGTSTP}.")
     terminal.text = terminal.text.partition(f"status {128 + signal.SIGTSTP}.")[2]
