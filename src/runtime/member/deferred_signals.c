@@ -116,7 +116,8 @@ void deferred_signals_catch_stop(void)
     struct sigaction before;
     if (is_open || sigaction(SIGTERM, NULL, &before) != 0 || is_programs_own(&before))
         return;
-    if ((stops = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0)
+    stops = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (stops < 0)
         return;
     pthread_atfork(NULL, NULL, release_stop); /* Without it, a child needs a second signal. */
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = defer_stop, .sa_flags = SA_RESTART}, NULL);
