@@ -121,6 +121,8 @@ int transport_start(MPI_Comm base, bool spawned, struct transport **result, stru
     transport->control = transport->team = MPI_COMM_NULL;
     transport->candidate = transport->candidate_team = transport->movers = MPI_COMM_NULL;
     transport->own = transport->bridge = MPI_COMM_NULL;
+    const char *mpi_rank = spawned ? NULL : getenv("PMIX_RANK");
+    transport->mpi_rank = mpi_rank ? (int)strtol(mpi_rank, NULL, 10) : -1;
     ignore_broken_pipes();
     int code = begin_mpi(&base, &transport->owns_mpi, error);
     if (code == ONWARD_OK) {
@@ -207,6 +209,11 @@ int transport_rank(const struct transport *transport)
 int transport_size(const struct transport *transport)
 {
     return transport->size;
+}
+
+int transport_mpi_rank(const struct transport *transport)
+{
+    return transport->mpi_rank;
 }
 
 MPI_Comm transport_team(const struct transport *transport)
@@ -392,10 +399,4 @@ void transport_adopt(struct transport *transport)
     transport->loss_seen = false;
     MPI_Comm_rank(transport->control, &transport->rank);
     MPI_Comm_size(transport->control, &transport->size);
-}
-
-void transport_leave_together(struct transport *transport)
-{
-    int flags = 1;
-    ulfm_agree(transport->control, &flags);
 }

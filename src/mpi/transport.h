@@ -56,6 +56,7 @@ int transport_pass_gate(struct transport *transport, void (*wait)(void *context,
                         void *context);
 int transport_rank(const struct transport *transport); /* in control */
 int transport_size(const struct transport *transport);
+int transport_mpi_rank(const struct transport *transport); /* in mpirun's world; -1 if spawned */
 MPI_Comm transport_team(const struct transport *transport); /* MPI_COMM_NULL: not in the lineup */
 
 /* Creates a communicator with the team's workers in another order, for steps that are repeated for
@@ -205,7 +206,9 @@ void transport_watch_finalize(void (*call)(void *context), void *context);
 /* Call this when the program finalises MPI. The transport makes no MPI calls afterwards. */
 void transport_retire(struct transport *transport);
 
-/* Waits for all living members of control; bounded by the caller's watchdog. */
-void transport_leave_together(struct transport *transport);
+/* Sleeps until all living members of control have called this. With fault tolerance the wait ends
+ * after limit_s, and MPI_Finalize is then skipped. A member that comes too late for the others must
+ * say so, since they skip that call. Without fault tolerance, mpirun ends the wait if a rank dies. */
+void transport_leave_together(struct transport *transport, bool is_late, double limit_s);
 
 #endif

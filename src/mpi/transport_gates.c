@@ -121,6 +121,19 @@ void transport_await_survivors(struct transport *transport)
         await_all(&request, 1, 0);
 }
 
+void transport_leave_together(struct transport *transport, bool is_late, double limit_s)
+{
+    static int are_in_time; /* MPI may hold on to it after the wait */
+    MPI_Request request;
+    bool may_skip = transport->fault_tolerant;
+    are_in_time = !is_late;
+    int code = may_skip ? ulfm_begin_agree(transport->control, &are_in_time, &request)
+                        : MPI_Ibarrier(transport->control, &request);
+    bool have_met =
+        code == MPI_SUCCESS && await_all(&request, 1, may_skip ? limit_s : 0) == ONWARD_OK;
+    transport->ever_changed |= may_skip && !(have_met && are_in_time);
+}
+
 /* The change's watchdog bounds the wait. Under ULFM a loss could leave the barrier pending. */
 void transport_await_transfers(struct transport *transport)
 {

@@ -40,6 +40,7 @@ struct transport {
     bool ever_changed;     /* MPI_Finalize may hang from now on */
     bool is_retired;       /* MPI is not to be called any more */
     int rank, size;        /* in control */
+    int mpi_rank;
     struct gates gates;
     struct {
         int64_t limit_ns, since_ns; /* since_ns 0: no change is delayed */

@@ -43,6 +43,7 @@ static struct change_report report_of(struct onward *ow, int restore_code)
     memset(&report, 0, sizeof report);
     report.member = ow->member;
     report.pid = (uint32_t)getpid();
+    report.mpi_rank = transport_mpi_rank(ow->transport);
     report.complete_step = ow->complete_step;
     report.uncounted = ow->complete_step - marks_counted_step(ow);
     report.seen_epoch = epoch_see(ow, 0);

@@ -202,6 +202,8 @@ int onward_next(struct onward *ow, struct onward_role *role)
         step_errors_begin(ow, role);
     }
     ending_note_error(ow, verdict < 0 && !ow->end.is_known);
+    if (ow->end.is_known && ow->end.seen_ns == 0)
+        ow->end.seen_ns = clock_ns();
     return verdict;
 }
 

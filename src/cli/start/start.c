@@ -262,6 +262,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.inputs = paths->same.inputs;
     settings.keeps_first_versions = paths->same.keeps_first_versions;
     settings.has_fixed_ranks = task_record_has_fixed_ranks(record);
+    settings.awaits_program = task_kind_of(record)->links_library && !settings.has_fixed_ranks;
     open_viewer(&viewer, options, record);
     supervise_defaults(&settings);
     settings.waits_for_members = viewer.has_ranks;

@@ -70,3 +70,10 @@ void hang_review(struct supervisor *s)
     watch->is_told = true;
     supervisor_emit(s, DO_TELL_HANG, 0, (uint32_t)limit_s, restarts);
 }
+
+bool hang_is_at_end(struct supervisor *s)
+{
+    note_step(s);
+    return s->policy.end_idle_s > 0 &&
+           s->now_s > larger(s->run.hang.quiet_since_s, s->since_s) + s->policy.end_idle_s;
+}

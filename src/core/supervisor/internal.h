@@ -68,6 +68,8 @@ enum change plan_find_change(struct supervisor *s);
 void hang_note_work(struct supervisor *s, double when_s);
 /* Call this at each tick while the task has a lineup, and is not to stop. */
 void hang_review(struct supervisor *s);
+/* Returns whether the program has been idle for too long after the last step. */
+bool hang_is_at_end(struct supervisor *s);
 
 /* ---- outage.c ---- */
 

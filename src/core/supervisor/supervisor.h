@@ -109,6 +109,7 @@ struct supervisor_policy {
     double disk_s;          /* how long a claim waits for a run directory that cannot be written */
     double outage_s;        /* how long an outage is waited out; 0: not at all */
     double idle_s;          /* the least limit of hang.c; 0: ranks are not judged there */
+    double end_idle_s;      /* how long a program may idle after the last step; 0: for ever */
     double health_check_s;  /* how much longer a keeper may take for its first answer */
     double job_end_s;       /* when the batch job ends, on the clock of the events; 0: unknown */
     bool is_new;            /* The task has never run. */
@@ -138,6 +139,7 @@ struct task_progress {
     bool keeps_shards;      /* A worker that leaves may take the only copy of a shard along. */
     bool is_writing;        /* The members are writing a checkpoint. */
     bool have_all_left;     /* Every rank has reported its exit. */
+    bool program_runs;      /* The user's program still runs after the last step. */
     uint32_t members;       /* workers and spares, including relays that wait for a program */
     uint32_t workers;       /* the members that hold the state */
     uint32_t least_workers; /* raises policy.min_workers for good */

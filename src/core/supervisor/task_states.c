@@ -412,6 +412,10 @@ static enum trigger review_settling(struct supervisor *s)
     struct incarnation *run = &s->run;
     if (!has_reported_end(s))
         return s->stop.by_signal || s->now_s >= run->settled_s ? SETTLED : STAY;
+    if (run->outcome == OUTCOME_COMPLETE && run->progress.program_runs && !run->has_exited) {
+        run->settled_s = s->now_s + s->policy.settle_s;
+        return conclusion_must_kill(s) || hang_is_at_end(s) ? SETTLED : STAY;
+    }
     if (conclusion_has_yielded(s) && run->progress.have_all_left && s->policy.grace_s == 0 &&
         run->settled_s > s->now_s + last_output_s)
         run->settled_s = s->now_s + last_output_s;

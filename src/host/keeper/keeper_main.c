@@ -66,15 +66,6 @@ static void tell_programs(struct keeper *keeper, struct programs_count *told)
     *told = now;
 }
 
-/* This is repeated, so that the launcher does not go on waiting for a host that is lost. */
-static void tell_ending(struct keeper *keeper, double *due_s)
-{
-    if (clock_now_s() < *due_s || programs_count(keeper->programs).ending == 0)
-        return;
-    channel_send(&keeper->channel, json_pack("{s:b}", "ending", true));
-    *due_s = clock_now_s() + 1;
-}
-
 /* Returns whether anything came from the launcher. */
 static bool take_orders(struct keeper *keeper)
 {
@@ -109,7 +100,6 @@ static void wait_for_work(struct keeper *keeper, int signals, bool is_full)
 static void serve(struct keeper *keeper, int signals)
 {
     struct programs_count told = {.ready = 0};
-    double ending_due_s = 0;
     bool has_heard = true;
     while (!keeper->has_parted && orphan_turn(keeper, has_heard)) {
         bool is_full = keeper->channel.is_closed || channel_flush(&keeper->channel) > FULL_BYTES;
@@ -130,8 +120,6 @@ static void serve(struct keeper *keeper, int signals)
             programs_turn(keeper->programs);
         if (keeper->programs)
             tell_programs(keeper, &told);
-        if (keeper->programs && !is_full)
-            tell_ending(keeper, &ending_due_s);
         if (keeper->tidy_s > 0 && clock_now_s() > keeper->tidy_s)
             orders_tidy(keeper);
         if (!keeper->has_parted)

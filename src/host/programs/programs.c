@@ -612,7 +612,6 @@ struct programs_count programs_count(const struct programs *programs)
         count.running +=
             core->list[i].state >= SLOT_STARTING && core->list[i].state != SLOT_SURPLUS;
         count.ready += core->list[i].state == SLOT_READY;
-        count.ending += core->list[i].state == SLOT_OVER;
     }
     for (uint32_t i = 0; i < core->relay_count; i++)
         count.relays += core->relays[i].start == core->start;

@@ -32,7 +32,6 @@ struct programs_settings {
 
 struct programs_count {
     uint32_t running, ready;
-    uint32_t ending; /* programs or their wrappers that still run after the task */
     int64_t start;   /* the newest ONWARD_START of a relay; 0: none yet */
     uint32_t relays; /* the connected relays of that start, the controller too */
     bool needs_mpi;  /* A program has to be an MPI process after all, and waits to be killed. */

@@ -212,14 +212,15 @@ static void tell_spawner(void)
 /* A daemon forgets a job once all its own ranks of that job have ended. A process that is spawned
  * there later then waits for ever for the addresses of that job's other ranks. The daemon reports a
  * death at once, but counts a rank as ended only when its output is closed. So a child keeps the
- * output open for as long as there may be spawns. mpirun itself keeps a job until all ranks end. */
-static void hold_output_open(const struct program *program, pid_t daemon, int daemon_fd)
+ * output open for as long as there may be spawns. mpirun itself keeps a job until all ranks end,
+ * and then kills the spawned processes. So a rank that has succeeded waits there too. */
+static void hold_output_open(const struct program *program, int status, pid_t daemon, int daemon_fd)
 {
     char key[48];
     struct child holder;
     const char *incarnation = getenv("ONWARD_INCARNATION");
     if (!program->is_elastic || is_relay(program) || !incarnation || !keeper_call_is_possible() ||
-        !process_is_called(daemon, "prted") || child_fork(&holder) != 0)
+        (status != 0 && !process_is_called(daemon, "prted")) || child_fork(&holder) != 0)
         return;
     snprintf(key, sizeof key, SPAWNS_OVER_KEY, strtoll(incarnation, NULL, 10));
     struct pollfd fds[] = {{keeper_call_expect(NULL, key), POLLIN, 0}, {daemon_fd, POLLIN, 0}};
@@ -245,7 +246,7 @@ static void watch(struct program *program, struct child *inner, pid_t daemon)
     if (!program->report.notice->ended) /* the inner process was killed, and the program with it */
         rank_report_ended(&program->report, inner->status);
     tell_spawner();
-    hold_output_open(program, daemon, parent);
+    hold_output_open(program, inner->status, daemon, parent);
     child_exit_as(inner->status);
 }
 

@@ -49,11 +49,9 @@ static void look_at_status(struct watch *watch)
 
 static void look_at_completion(struct watch *watch)
 {
-    struct run_completion completion;
-    bool complete = false;
-    if (rundir_read_completion(watch->rundir, &completion, &complete, NULL) == ONWARD_OK &&
-        complete && completion.incarnation == watch->incarnation)
-        watch->complete = true;
+    struct run_completion completion = {.incarnation = -1};
+    rundir_read_completion(watch->rundir, &completion, &(bool){false}, NULL);
+    watch->complete |= completion.incarnation == watch->incarnation;
 }
 
 /* Whole lines only; a line longer than the buffer is passed over. */

@@ -233,7 +233,9 @@ static void start(struct supervision *s, bool by_standby)
     lost_hosts_begin(&s->lost_hosts);
     requests_begin(&s->requests);
     mpirun_close(&s->mpirun);
-    int code = by_standby ? ONWARD_OK : launch(s, &s->mpirun, s->task.incarnation, &error);
+    int code = program_end_begin(&s->cause.program_end, &error);
+    if (code == ONWARD_OK && !by_standby)
+        code = launch(s, &s->mpirun, s->task.incarnation, &error);
     if (by_standby) {
         s->mpirun = s->standby;
         mpirun_init(&s->standby);
@@ -420,7 +422,10 @@ static void take_stock(struct supervision *s, bool is_overdue)
     if (mpirun->pid <= 0)
         return;
     detector_listen(&s->monitor.detector);
-    if (is_overdue && exits_name_running(&s->monitor.detector.exits, who, sizeof who))
+    program_end_judge(&s->cause.program_end, s->cause.lost_host[0] || s->lost_hosts.count > 0 ||
+                                                 mpirun_lost_host(&s->mpirun));
+    if (is_overdue && !*s->cause.program_end.failure.text &&
+        exits_name_running(&s->monitor.detector.exits, who, sizeof who))
         task_say(&s->task, "warning: %s still ran %.0f s after the end of the task: killed", who,
                  s->task.settings->grace_s + s->task.settings->settle_s);
     if (s->task.supervisor.run.outcome == OUTCOME_GONE && mpirun->ended &&

@@ -563,13 +563,30 @@ static void end_outage(struct cause *cause)
     task->result->has_outage = true;
 }
 
+/* After a failure of the program the task is not complete, so a resume runs its end again. */
+static void end_complete(struct cause *cause)
+{
+    struct error error;
+    struct task *task = cause->task;
+    struct program_end *end = &cause->program_end;
+    bool is_stop = end->failure.is_cut && task->supervisor.stop.is_asked;
+    if (program_end_record(end, &error) != ONWARD_OK)
+        task_warn(task, error.text);
+    if (!*end->failure.text)
+        end_result(task, 0, "complete", "");
+    else
+        end_result(task, is_stop ? EXIT_RESUMABLE : 1, is_stop ? "stopped" : "failed",
+                   end->failure.text);
+    task->result->program_status = end->failure.exit_status;
+}
+
 static void conclude(struct cause *cause, enum task_ending ending)
 {
     struct task *task = cause->task;
     switch (ending) {
     case ENDING_NONE:
     case ENDING_COMPLETE:
-        end_result(task, 0, "complete", "");
+        end_complete(cause);
         break;
     case ENDING_AS_REPORTED:
         end_as_reported(cause);
@@ -659,8 +676,8 @@ void cause_end_task(struct cause *cause)
 {
     enum task_ending ending = cause->task->supervisor.ending;
     bool is_worded = ending == cause->task->supervisor.stop.ending;
-    bool is_the_controllers =
-        ending == ENDING_COMPLETE || ending == ENDING_AS_REPORTED || ending == ENDING_UNRECORDED;
+    bool is_the_controllers = (ending == ENDING_COMPLETE && !*cause->program_end.failure.text) ||
+                              ending == ENDING_AS_REPORTED || ending == ENDING_UNRECORDED;
     if (!is_worded)
         conclude(cause, ending);
     if (*cause->task->result->state && (is_worded || !is_the_controllers))

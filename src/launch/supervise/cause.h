@@ -6,6 +6,7 @@
 #include "launch/job_step/job_step.h"
 #include "launch/supervise/diagnosis.h"
 #include "launch/supervise/monitor.h"
+#include "launch/supervise/program_end.h"
 #include "launch/supervise/rank_ends.h"
 #include "launch/supervise/requests.h"
 #include "launch/supervise/script_news.h"
@@ -21,6 +22,7 @@ struct cause {
     int errno_value; /* that the failed program has met, once cause_weigh has run */
     struct script_news script;
     struct rank_ends ends;
+    struct program_end program_end;
     struct error disk_error; /* why the newest claim could not be written */
     char lost_host[192];     /* the reason for OUTCOME_HOST_LOST */
     char text[512];          /* the description of the outcome, once cause_weigh has run */

@@ -18,6 +18,8 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/monitor.c \
 	src/launch/supervise/monitor.h \
 	src/launch/supervise/observe.c \
+	src/launch/supervise/program_end.c \
+	src/launch/supervise/program_end.h \
 	src/launch/supervise/rank_ends.c \
 	src/launch/supervise/rank_ends.h \
 	src/launch/supervise/rehearsal.c \

@@ -80,12 +80,16 @@ static json_t *list_slot_limits(const struct task *task)
     return limits;
 }
 
-/* mpirun cannot end before this, because the ranks that have ended keep their output open. */
-static void end_spawns(struct lost_hosts *lost)
+/* mpirun cannot end before this, because the ranks that have ended keep their output open. Its end
+ * would kill the spawned processes. The status may show a completion a turn before its record. */
+static void end_spawns(struct lost_hosts *lost, bool spawned_runs)
 {
     char key[48];
     struct task *task = lost->task;
-    bool has_ended = task->watch.seen && strcmp(task->watch.status.state, "running") != 0;
+    const char *state = task->watch.seen ? task->watch.status.state : "running";
+    bool has_ended = task->watch.complete
+                         ? !spawned_runs
+                         : strcmp(state, "running") != 0 && strcmp(state, "complete") != 0;
     if (lost->are_spawns_over || !(has_ended || monitor_have_all_left(lost->monitor)))
         return;
     lost->are_spawns_over = true;
@@ -94,7 +98,7 @@ static void end_spawns(struct lost_hosts *lost)
 }
 
 /* Until the first lineup, the end of an agent shows that its daemon could not start. */
-void lost_hosts_look(struct lost_hosts *lost)
+void lost_hosts_look(struct lost_hosts *lost, bool spawned_runs)
 {
     struct task *task = lost->task;
     if (!lost->has_detached_agents && task->supervisor.policy.outlives_hosts &&
@@ -105,7 +109,7 @@ void lost_hosts_look(struct lost_hosts *lost)
     if (lost->slots_call.number != 0)
         keepers_reply(&task->keepers, lost->slots_call, list_slot_limits(task));
     lost->slots_call.number = 0;
-    end_spawns(lost);
+    end_spawns(lost, spawned_runs);
 }
 
 bool lost_hosts_hold_mpirun(struct lost_hosts *lost)

@@ -28,7 +28,7 @@ void lost_hosts_take_member(struct lost_hosts *lost, uint32_t host, const json_t
 void lost_hosts_declare(struct lost_hosts *lost, const struct place *place);
 
 /* Call this in each turn of a running task, once its events have been read. */
-void lost_hosts_look(struct lost_hosts *lost);
+void lost_hosts_look(struct lost_hosts *lost, bool spawned_runs);
 /* Returns whether mpirun counts as ended, because it waits only for the ranks of lost hosts. */
 bool lost_hosts_hold_mpirun(struct lost_hosts *lost);
 

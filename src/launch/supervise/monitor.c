@@ -143,6 +143,8 @@ void monitor_note_activity(struct monitor *monitor, enum activity activity)
 {
     struct opening_watch *watch = &monitor->opening;
     double now_s = clock_now_s();
+    if (activity != ACTIVITY_NONE)
+        watch->worked_s = now_s;
     if (activity == ACTIVITY_MOVES_DATA)
         watch->moved_s = watch->advanced_s = now_s;
     else if (activity == ACTIVITY_COMPUTES && monitor->task->supervisor.policy.is_resident &&
@@ -150,10 +152,14 @@ void monitor_note_activity(struct monitor *monitor, enum activity activity)
         watch->moved_s = now_s;
 }
 
-static void ask_for_activity(struct monitor *monitor, double now_s)
+void monitor_ask_for_activity(struct monitor *monitor)
 {
     struct opening_watch *watch = &monitor->opening;
-    double pause_s = fmin(ask_every_s, monitor_start_limit_s(monitor) / asks_per_limit);
+    double end_idle_s = monitor->task->supervisor.policy.end_idle_s, now_s = clock_now_s();
+    double limit_s = monitor->task->watch.complete && end_idle_s > 0
+                         ? end_idle_s
+                         : monitor_start_limit_s(monitor);
+    double pause_s = fmin(ask_every_s, limit_s / asks_per_limit);
     if (now_s - fmax(watch->moved_s, watch->asked_s) < pause_s)
         return;
     watch->asked_s = now_s;
@@ -219,7 +225,7 @@ static void look_at_opening(struct monitor *monitor)
     if (monitor->task->settings->plain || monitor_has_opened(monitor))
         return;
     look_for_stopped(monitor, now_s);
-    ask_for_activity(monitor, now_s);
+    monitor_ask_for_activity(monitor);
     if (watch->is_told || now_s - watch->moved_s < limit_s)
         return;
     char late[256], text[384];

@@ -29,6 +29,7 @@ struct timing {
 struct opening_watch {
     double moved_s;    /* when a process last started, worked or opened the task */
     double advanced_s; /* the same, but work that only used the processor does not count */
+    double worked_s;   /* when a process last worked in any way, also after the last step */
     double asked_s;    /* when the keepers were last asked whether their processes work */
     struct activity_meter meter; /* for the ranks that mpirun starts on this host */
     uint32_t arrived;            /* the number of starts plus openings at moved_s */
@@ -72,7 +73,8 @@ void monitor_see_status(struct monitor *monitor);
 void monitor_see_event(struct monitor *monitor, const json_t *event);
 /* Shows an event to the user, the first lineup with the duration of its restart. */
 void monitor_show_event(struct monitor *monitor, const json_t *event);
-/* Takes a host's answer to the question whether its processes work. */
+/* Asks all hosts now and then whether their processes work, and takes a host's answer. */
+void monitor_ask_for_activity(struct monitor *monitor);
 void monitor_note_activity(struct monitor *monitor, enum activity activity);
 
 /* These carry out DO_LOOK_FOR_WORK and DO_TELL_HANG. */

@@ -88,15 +88,6 @@ static void note_programs(struct supervision *s, uint32_t host, const json_t *me
         task_tell_outcome(&s->task, OUTCOME_NEEDS_MPI);
 }
 
-/* After a complete training, a wrapper script may still convert or upload the model. */
-static void note_ending(struct supervision *s)
-{
-    static const double limit_s = 3600;
-    double now_s = clock_now_s();
-    if (s->task.watch.complete && now_s < s->task.supervisor.since_s + limit_s)
-        s->monitor.timing.leaves_until_s = now_s + s->task.settings->settle_s;
-}
-
 static void note_failed_check(struct supervision *s, uint32_t host, const json_t *message)
 {
     char text[VIEWER_LINE_BYTES];
@@ -202,8 +193,6 @@ static void take_message(void *context, uint32_t host, const json_t *message)
         job_step_take_tasks(&s->job_step, host, message);
     else if (json_object_get(message, "flushed"))
         flush_take(&s->flush, host, message);
-    else if (json_object_get(message, "ending"))
-        note_ending(s);
     else
         detector_take_message(&s->monitor.detector, host, message);
     free(output);
@@ -403,13 +392,15 @@ static void tell_progress(struct supervision *s)
         .is_writing = status->in_flight.shared.bytes > 0,
         .have_all_left =
             s->task.supervisor.state == TASK_SETTLING && monitor_have_all_left(&s->monitor),
+        .program_runs = s->cause.program_end.runs,
         .members = status->workers + status->spares + status->vacant + status->slow.removed,
         .workers = status->workers,
         .keeps_shards = status->keeps_shards,
         .least_workers = s->job_step.settings ? 0 : status->least_workers, /* see layout.h */
         .step = monitor_newest_step(&s->monitor),
         .left_s = status->pace.eta_s > 0 ? status->pace.eta_s : 0, /* NaN if it is missing */
-        .moved_s = beats_moved_s(s->monitor.detector.beats, clock_now_s()),
+        .moved_s = s->cause.program_end.runs ? s->monitor.opening.worked_s
+                                             : beats_moved_s(s->monitor.detector.beats, clock_now_s()),
         .leaves_until_s = s->monitor.timing.leaves_until_s};
     progress.has_status &= status->epoch > 0 || status->exit_code >= 0;
     task_tell(&s->task,
@@ -492,7 +483,8 @@ static void look_at_incarnation(struct supervision *s)
         job_step_look(&s->job_step);
         mpirun_mute(&s->mpirun, s->job_step.is_held);
     }
-    lost_hosts_look(&s->lost_hosts);
+    program_end_look(&s->cause.program_end);
+    lost_hosts_look(&s->lost_hosts, s->cause.program_end.spawned_runs);
     tell_progress(s);
     if (is_gone)
         task_tell_type(&s->task, SUPERVISOR_MPIRUN_EXITED);

@@ -53,6 +53,7 @@ static void open_supervisor(struct supervision *s)
         .disk_s = settings->outage_s > 0 ? settings->outage_s : SUPERVISE_OUTAGE_S,
         .outage_s = settings->outage_s,
         .idle_s = find_idle_limit_s(settings),
+        .end_idle_s = settings->hang_s >= 0 ? settings->hang_s : find_idle_limit_s(settings),
         .health_check_s = getenv(HEALTH_CHECK_VARIABLE) ? HEALTH_CHECK_LIMIT_S : 0,
         .job_end_s = settings->end_time_s > 0 ? now_s + left_s + settings->job.lead_s : 0,
         .is_new = settings->incarnation <= 1,
@@ -230,6 +231,7 @@ static void close_parts(struct supervision *s)
     lost_hosts_close(&s->lost_hosts);
     script_news_close(&s->cause.script);
     rank_ends_clear(&s->cause.ends);
+    program_end_close(&s->cause.program_end);
     signals_close(&s->signals);
     monitor_close(&s->monitor);
     plain_close(&s->plain);
@@ -257,10 +259,10 @@ int supervise(const struct supervise_settings *settings, struct supervise_result
     s->task.starts.best_checkpoint = -1;
     s->signals.task = s->requests.task = s->joins.task = s->growth.task = s->leadership.task =
         s->job_step.task = s->plain.task = s->monitor.task = s->health.task = s->cause.task =
-            s->flush.task = s->lost_hosts.task = &s->task;
+            s->flush.task = s->lost_hosts.task = s->cause.program_end.task = &s->task;
     s->plain.mpirun = s->monitor.mpirun = &s->mpirun;
     s->monitor.plain = &s->plain;
-    s->health.monitor = s->cause.monitor = s->lost_hosts.monitor = &s->monitor;
+    s->health.monitor = s->cause.monitor = s->lost_hosts.monitor = s->cause.program_end.monitor = &s->monitor;
     s->cause.job_step = &s->job_step;
     s->cause.yield = &s->requests.yield;
     s->leadership.host_file = settings->hostfile;

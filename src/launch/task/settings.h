@@ -46,6 +46,7 @@ struct supervise_settings {
     bool waits_for_members;      /* The task does no work while members are missing. */
     const struct inputs *inputs; /* as they were at this start, or NULL */
     bool keeps_first_versions;   /* No person has begun this launcher's start. */
+    bool awaits_program;         /* The program goes on after the last step (program_end.h). */
     bool has_fixed_ranks;        /* The user knows ranks, and neither workers nor members. */
     struct {
         bool give_back;          /* hosts that are drained go back to Slurm */

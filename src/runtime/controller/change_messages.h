@@ -38,6 +38,7 @@ struct report_of_relay {
 struct change_report {
     uint32_t member; /* 0: not registered yet */
     uint32_t pid;
+    int32_t mpi_rank; /* as in struct seat */
     struct report_of_relay relay;
     int64_t complete_step, uncounted; /* see struct message */
     int64_t seen_epoch;

@@ -246,9 +246,8 @@ enum behind control_behind_checkpoint(const struct onward *ow)
 
 void control_inherit_end(struct onward *ow)
 {
-    struct run_completion completion;
-    bool complete = false;
-    rundir_read_completion(ow->control->rundir, &completion, &complete, NULL);
-    if (complete && completion.incarnation == ow->run.incarnation)
+    struct run_completion completion = {.incarnation = -1};
+    rundir_read_completion(ow->control->rundir, &completion, &(bool){false}, NULL);
+    if (completion.incarnation == ow->run.incarnation)
         decide(ow, ONWARD_OK, "");
 }

@@ -62,6 +62,7 @@ struct heritage {
 struct task_end {
     bool is_known;      /* this member knows that the task has ended */
     int code;           /* enum onward_error; valid once the end is known */
+    int64_t seen_ns;    /* when onward_next first returned that end; 0: it has not */
     int64_t step_limit; /* options.step_count, before onward_finish lowered that */
 };
 

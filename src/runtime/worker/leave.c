@@ -105,20 +105,32 @@ static double leave_limit_s(void)
     return LEAVE_LIMIT_S + (grace ? strtod(grace, NULL) : 0);
 }
 
+/* The other members of a complete task may write their results for a long time. */
+static void meet_others(struct onward *ow)
+{
+    double limit_s = leave_limit_s();
+    bool is_late = ow->end.seen_ns > 0 && clock_ns() - ow->end.seen_ns > duration_ns(limit_s / 2);
+    mpirun_status_allow(); /* The first member that exits with a failure ends mpirun. */
+    if (ow->role.epoch > 0)
+        transport_leave_together(ow->transport, is_late, limit_s);
+    member = 0; /* an exit is no loss any more */
+}
+
+/* MPI's last calls have no timeout, so the watchdog ends the process. The program may have work
+ * left after a complete task, so that end comes late, and is a failure. */
 int leave_task(struct onward *ow, const char *call)
 {
     if (ow->worker->has_left)
         return end_code(ow);
     step_errors_end(ow);
     ending_leave_early(ow, call);
-    /* These MPI calls have no timeout. The work is done, so the watchdog may end the process. */
-    watchdog_arm(ow->marks.watchdog, leave_limit_s(), onward_exit_code(end_code(ow)));
-    if (ow->end.is_known) {
-        mpirun_status_allow(); /* The first member that exits with a failure ends mpirun. */
-        if (ow->role.epoch > 0)
-            transport_leave_together(ow->transport);
-        member = 0; /* an exit is no loss any more */
-    }
+    bool is_complete = end_code(ow) == ONWARD_OK;
+    if (!is_complete)
+        watchdog_arm(ow->marks.watchdog, leave_limit_s(), onward_exit_code(end_code(ow)));
+    if (ow->end.is_known)
+        meet_others(ow);
+    if (is_complete)
+        watchdog_arm(ow->marks.watchdog, ow->options.reform_limit_s, EXIT_FAILURE);
     remove_copies(ow);
     ow->worker->has_left = true;
     return end_code(ow);

@@ -304,6 +304,8 @@ struct run_member {
     int64_t pid;                  /* of the program; of the relay while it is vacant */
     int64_t relay_pid;            /* 0: the member is no relay */
     int64_t epoch;                /* the epoch in which the member joined */
+    bool has_mpi_rank;            /* false for a spawned member */
+    int32_t mpi_rank;             /* among the processes that mpirun has started */
 };
 struct run_members {
     int64_t incarnation, epoch;

@@ -5,12 +5,52 @@
 #include "store/rundir/rundir_completion.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <unistd.h>
 
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_internal.h"
+
+static const char unfinished_name[] = "unfinished";
+
+static int remove_record(const struct rundir *rundir, const char *name, struct error *error)
+{
+    char path[PATH_MAX];
+    int code = file_join(path, sizeof path, rundir->path, name, error);
+    if (code == ONWARD_OK && unlink(path) != 0 && errno != ENOENT)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot remove", path);
+    return code;
+}
+
+static bool is_program_awaited(const struct rundir *rundir)
+{
+    char path[PATH_MAX];
+    return file_join(path, sizeof path, rundir->path, unfinished_name, NULL) == ONWARD_OK &&
+           access(path, F_OK) == 0;
+}
+
+/* The file stays empty, so it needs no space on the disk. */
+int rundir_await_program(struct rundir *rundir, struct error *error)
+{
+    char path[PATH_MAX];
+    int code = file_join(path, sizeof path, rundir->path, unfinished_name, error);
+    int fd = code == ONWARD_OK ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+    if (fd >= 0)
+        close(fd);
+    else if (code == ONWARD_OK)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot create", path);
+    return code;
+}
+
+int rundir_end_program(struct rundir *rundir, bool has_succeeded, struct error *error)
+{
+    int code = rundir_check_fence(rundir, error);
+    if (code == ONWARD_OK && !has_succeeded)
+        code = remove_record(rundir, "complete.json", error);
+    return code == ONWARD_OK ? remove_record(rundir, unfinished_name, error) : code;
+}
 
 int rundir_write_completion(struct rundir *rundir, const struct run_completion *completion,
                             struct error *error)
@@ -47,7 +87,7 @@ int rundir_read_completion(const struct rundir *rundir, struct run_completion *c
         code = error_set(error, ONWARD_ERR_OTHER_TASK, "%s/complete.json: is of task %.63s",
                          rundir->path, task);
     else {
-        *complete = true;
+        *complete = !is_program_awaited(rundir);
         *completion = (struct run_completion){incarnation, epoch, step, seconds};
     }
     json_decref(root);
@@ -56,15 +96,10 @@ int rundir_read_completion(const struct rundir *rundir, struct run_completion *c
 
 int rundir_write_rewind(struct rundir *rundir, int64_t incarnation, struct error *error)
 {
-    char path[PATH_MAX];
-    int code = file_join(path, sizeof path, rundir->path, "complete.json", error);
-    if (code == ONWARD_OK)
-        code = rundir_write_json(rundir, "rewound.json",
+    int code = rundir_write_json(rundir, "rewound.json",
                                  json_pack("{s:I}", "incarnation", (json_int_t)incarnation), NULL,
                                  error);
-    if (code == ONWARD_OK && unlink(path) != 0 && errno != ENOENT)
-        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot remove", path);
-    return code;
+    return code == ONWARD_OK ? remove_record(rundir, "complete.json", error) : code;
 }
 
 int64_t rundir_read_rewind(const struct rundir *rundir)

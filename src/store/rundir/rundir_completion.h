@@ -11,8 +11,15 @@ struct run_completion {
 };
 int rundir_write_completion(struct rundir *rundir, const struct run_completion *completion,
                             struct error *error);
+/* Fills in `completion` if the record exists. *complete is false while the program is awaited. */
 int rundir_read_completion(const struct rundir *rundir, struct run_completion *completion,
                            bool *complete, struct error *error);
+
+/* The user's program still runs when the controller writes the record. So the record does not count
+ * between these two calls of the launcher, nor if the launcher dies between them. The second call
+ * removes the record if the program has not succeeded. */
+int rundir_await_program(struct rundir *rundir, struct error *error);
+int rundir_end_program(struct rundir *rundir, bool has_succeeded, struct error *error);
 
 /* Makes the task incomplete, and records in rewound.json that it goes back to an older checkpoint.
  * Copies on the hosts from before `incarnation` then no longer count. */

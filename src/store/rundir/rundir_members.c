@@ -12,6 +12,8 @@ static json_t *encode_member(const struct run_member *member)
         member->host, "pid", (json_int_t)member->pid, "epoch", (json_int_t)member->epoch);
     if (member->relay_pid > 0)
         json_object_set_new(root, "relay_pid", json_integer(member->relay_pid));
+    if (member->has_mpi_rank)
+        json_object_set_new(root, "mpi_rank", json_integer(member->mpi_rank));
     return root;
 }
 
@@ -57,7 +59,9 @@ static int decode_member(json_t *root, struct run_member *member, json_error_t *
                             .is_controller = is_controller,
                             .pid = pid,
                             .relay_pid = json_integer_value(json_object_get(root, "relay_pid")),
-                            .epoch = epoch};
+                            .epoch = epoch,
+                            .has_mpi_rank = json_object_get(root, "mpi_rank") != NULL,
+                            .mpi_rank = (int32_t)json_integer_value(json_object_get(root, "mpi_rank"))};
     snprintf(member->role, sizeof member->role, "%s", role);
     snprintf(member->host, sizeof member->host, "%s", host);
     return 0;
