@@ -2,8 +2,8 @@
  *
  * MPI passes on only a few hundred bytes; the rest of the environment comes from mpirun's daemon.
  * Variables set by a wrapper script, as for a Python virtual environment, would be missing. The
- * spawner therefore writes its environment to a file, which ONWARD_SPAWNED names for the new
- * process. */
+ * spawner therefore stores its environment, and ONWARD_SPAWNED names that place for the new
+ * process: a key of the launcher's board, or without a launcher the absolute path of a file. */
 #ifndef BASE_SPAWNED_H
 #define BASE_SPAWNED_H
 
@@ -21,14 +21,17 @@
 #define RANK_PROGRAM "onward-rank"
 #define RANK_SPAWNED "--spawned"
 
-/* Writes this process's environment to a private file, without MPI's per-process variables. It also
- * leaves out what the process `daemon` has too, unless that is 0. Such variables may belong to this
- * host, and the new process gets them from its own daemon. */
-int spawned_write(const char *path, pid_t daemon, const char *end_key, struct error *error);
+/* Returns this process's environment without MPI's per-process variables, or NULL without memory.
+ * It also leaves out what the process `daemon` has too, unless that is 0. Such variables may belong
+ * to this host, and the new process gets them from its own daemon. The caller frees the text. */
+char *spawned_encode_environment(pid_t daemon, const char *end_key);
+/* Writes that text to a private file. */
+int spawned_write(const char *path, const char *environment, struct error *error);
 
-/* Sets the file's variables whose names begin with prefix, and returns whether this process was
- * spawned. Use the prefix "" only before the program begins, since the program may set variables
- * itself. */
-bool spawned_take_environment(const char *prefix);
+/* In a spawned process, these set the spawner's variables. The first sets all from the board,
+ * before the program begins, and returns false if the launcher does not answer. The second sets
+ * only onward's own from the file, since the program may have set others itself. */
+bool spawned_fetch_environment(void);
+void spawned_read_settings(void);
 
 #endif

@@ -261,6 +261,13 @@ void controller_stop_spawns(struct controller *state)
     state->plain.spawn.is_free = 0;
 }
 
+void controller_replace_by_spares(struct controller *state)
+{
+    if (state->plain.policy.replace == REPLACE_SPAWN)
+        state->plain.policy.replace = REPLACE_SPARE;
+    state->plain.spawn.is_free = 0;
+}
+
 const struct controller_policy *controller_get_policy(const struct controller *state)
 {
     return &state->plain.policy;

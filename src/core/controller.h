@@ -287,6 +287,9 @@ const struct controller_policy *controller_get_policy(const struct controller *s
 bool controller_is_stopping(const struct controller *state);
 /* Disables ACTION_SPAWN. Call this once MPI can no longer spawn. */
 void controller_stop_spawns(struct controller *state);
+/* Leaves lost workers without a new process. Unlike after controller_stop_spawns, the launcher then
+ * plans no restart, whose processes would run their setups anew too. */
+void controller_replace_by_spares(struct controller *state);
 /* The workers rest before the epoch's first step, at `step`. The next tick orders a checkpoint of
  * that step, in place of any later one. */
 void controller_save_resting(struct controller *state, int64_t step);

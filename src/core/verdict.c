@@ -11,13 +11,15 @@ enum { DOUBLED_PASSES = 4 };
 
 static bool leaves_one_out(const struct verdict_trial *trial)
 {
-    return trial->is_doubled && !trial->is_of_shards && trial->size > 1 &&
+    return trial->is_doubled && !trial->is_of_shards && !trial->is_proof && trial->size > 1 &&
            trial->size > trial->min_workers;
 }
 
 struct verdict_lineup verdict_plan(const struct verdict_trial *trial, uint32_t pass)
 {
     uint32_t pair = pass / 2;
+    if (trial->is_proof)
+        return (struct verdict_lineup){VERDICT_NONE, pass % 2};
     if (!leaves_one_out(trial))
         return (struct verdict_lineup){VERDICT_NONE, pass % trial->size};
     if (pass % 2 == 0)
@@ -282,7 +284,38 @@ static struct verdict judge_state(const struct verdict_trial *trial)
     return (struct verdict){.kind = VERDICT_SOMEBODY, .subtask = VERDICT_NONE};
 }
 
+/* A newcomer's bits may vary by themselves, and reach all states by the first sum. So only the
+ * other workers' contributions to that sum count, if there are any. */
+static bool repeats_own_bits(const struct verdict_trial *trial)
+{
+    bool has_contribution = false;
+    for (uint32_t k = 0; k < trial->subtask_count; k++) {
+        uint64_t again = contribution(trial, 2, 0, k);
+        if (again != 0 && again != contribution(trial, 0, 0, k))
+            return false;
+        has_contribution |= again != 0;
+    }
+    return has_contribution ||
+           !memcmp(trial->sums[0], trial->sums[2], trial->size * sizeof **trial->sums);
+}
+
+static struct verdict judge_proof(const struct verdict_trial *trial)
+{
+    struct verdict_trial first_two = *trial;
+    first_two.pass_count = 2;
+    if (trial->pass_count < 2)
+        return (struct verdict){.kind = VERDICT_AGAIN};
+    struct verdict verdict = judge_step(&first_two);
+    if (verdict.kind != VERDICT_AGREED)
+        verdict.kind = trial->pass_count < 3     ? VERDICT_AGAIN
+                       : repeats_own_bits(trial) ? VERDICT_SETUP
+                                                 : VERDICT_PROGRAM;
+    return verdict;
+}
+
 struct verdict verdict_judge(const struct verdict_trial *trial)
 {
+    if (trial->is_proof)
+        return judge_proof(trial);
     return trial->is_doubled ? judge_doubled(trial) : judge_state(trial);
 }

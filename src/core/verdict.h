@@ -12,6 +12,10 @@
  * A doubled-step trial repeats one step, with a checksum of each contribution. All values must
  * agree in at least two passes.
  *
+ * A proof is a doubled step that tests whether all workers compute alike, as after a spawn. Its
+ * second pass only turns the ranks, so that a sum of the program's own keeps its order. After a
+ * difference, a third pass in the usual lineup shows whether the program repeats its own bits.
+ *
  * Sharded state has only doubled steps. No worker is left out, and the shards move with the ranks.
  * The checksum of each shard after the step takes the place of a subtask's contribution. */
 #ifndef CORE_VERDICT_H
@@ -38,6 +42,7 @@ enum verdict_kind {
     VERDICT_WORKER,     /* `worker` computed `subtask`, or its own state, wrongly */
     VERDICT_SOMEBODY,   /* an unknown worker was wrong once; all agreed on repetition */
     VERDICT_UNCLEAR,    /* two workers disagree, and each gives its own result every time */
+    VERDICT_SETUP,      /* of a proof: the program repeats its bits, and the workers differ */
     VERDICT_PROGRAM     /* the values follow the rank, the number of workers, the time, or something
                            that is not restored between the passes */
 };
@@ -58,6 +63,7 @@ struct verdict_opinion {
 struct verdict_trial {
     uint32_t size, min_workers, subtask_count;
     bool is_doubled;
+    bool is_proof;      /* In its third pass, newcomers give no checksums of contributions. */
     bool is_of_shards;  /* subtask_count is then `size`, and sum_count is 1 */
     uint32_t sum_count; /* sums of a doubled step whose contributions have checksums */
     uint32_t round;     /* number of this trial; it selects the worker to leave out */

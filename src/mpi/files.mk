@@ -10,6 +10,8 @@ libonwardmpi_la_SOURCES = \
 	src/mpi/pmix_calls.h \
 	src/mpi/program_calls.c \
 	src/mpi/program_calls.h \
+	src/mpi/setup_record.c \
+	src/mpi/setup_record.h \
 	src/mpi/sum_exchange.c \
 	src/mpi/sum_exchange.h \
 	src/mpi/sum_messages.c \

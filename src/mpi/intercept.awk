@@ -7,11 +7,15 @@ BEGIN {
     RS = ";"
     print "/* Generated from mpi.h by intercept.awk. */\n#include \"mpi/intercept.h\""
     skipped["Comm_c2f"] = skipped["Comm_toint"] = 1 # A handle must keep its meaning.
+    # These calls give the setup of a spawned process what they gave the first ones.
+    answered_alike = "^(Pack|Unpack|Attr_|Topo_test|Comm_(dup$|[gs]et_|delete_attr|test_inter|call_))"
 }
 
 FNR == NR {
-    for (rest = $0; match(rest, /INTERCEPT\([A-Za-z_]+/); rest = substr(rest, RSTART + RLENGTH))
-        skipped[substr(rest, RSTART + 10, RLENGTH - 10)] = 1
+    for (rest = $0; match(rest, /(INTERCEPT|RECORDABLE)\([A-Za-z_]+/); rest = substr(rest, RSTART + RLENGTH)) {
+        split(substr(rest, RSTART, RLENGTH), halves, /\(/)
+        skipped[halves[2]] = 1
+    }
     next
 }
 
@@ -35,6 +39,8 @@ FNR == NR {
             # A reduction or a gather may return without its root; see runtime/controller/waits.h.
             if (name ~ /^(Barrier|Bcast|Allreduce|Allgather|Alltoall|Reduce_scatter|Scatter|Iscatter)/)
                 argument = "program_comm_of_collective(" argument ", \"MPI_" name "\")"
+            else if (name !~ answered_alike)
+                argument = "program_comm_of_call(" argument ", \"MPI_" name "\")"
             else
                 argument = "program_comm(" argument ")"
         }
@@ -50,8 +56,8 @@ FNR == NR {
 }
 
 END {
-    if (!("Allreduce" in skipped)) {
-        print "intercept.awk: found no MPI_Allreduce: expected the preprocessed mpi.h" >"/dev/stderr"
+    if (!("Alltoall" in skipped)) {
+        print "intercept.awk: found no MPI_Alltoall: expected the preprocessed mpi.h" >"/dev/stderr"
         exit 1
     }
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "mpi/setup_record.h"
 #include "mpi/transport_internal.h"
 
 /* These two only show which libraries the program has. */
@@ -19,9 +20,9 @@ static struct {
     struct program_listener listener;
     const MPI_Comm *world, *self; /* the lasting replacements, or NULL */
     MPI_Comm team;
+    MPI_Comm members; /* 0 while they are those of MPI_COMM_WORLD */
     bool in_step, team_is_world;
-    atomic_bool is_intercepted, is_revoked, knows_real_world, has_miscounted, has_derived,
-        has_dealt;
+    atomic_bool is_intercepted, is_revoked, knows_real_world, has_miscounted, has_derived;
     MPI_Comm worlds[MOST_WORLDS]; /* the setup's duplicates of MPI_COMM_WORLD, or 0 */
 } program;
 
@@ -55,14 +56,9 @@ void program_replace_world(const MPI_Comm *world, const MPI_Comm *self)
     program.self = self;
 }
 
-bool program_knows_real_world(void)
+void program_replace_members(MPI_Comm members)
 {
-    return program.knows_real_world;
-}
-
-bool program_has_dealt_over_world(void)
-{
-    return program.has_dealt;
+    program.members = members;
 }
 
 bool program_has_miscounted(void)
@@ -124,23 +120,32 @@ static MPI_Comm *find_world(MPI_Comm comm)
     return NULL;
 }
 
-static bool has_controller(MPI_Comm comm)
+bool program_is_world(MPI_Comm comm)
 {
-    return !program.world && program.listener.context &&
-           (comm == MPI_COMM_WORLD || find_world(comm));
+    return !program.world && (comm == MPI_COMM_WORLD || find_world(comm));
+}
+
+MPI_Comm program_comm_of_call(MPI_Comm comm, const char *call)
+{
+    if (setup_is_running() && program_is_world(comm))
+        setup_note_other_call(call);
+    return program_comm(comm);
 }
 
 MPI_Comm program_comm_of_collective(MPI_Comm comm, const char *call)
 {
-    comm = program_comm(comm);
-    if (comm == program.team || !has_controller(comm))
+    comm = program_comm_of_call(comm, call);
+    if (!program.in_step || comm == program.team || !program_is_world(comm))
         return comm;
-    if (!program.in_step) {
-        program.has_dealt |= strstr(call, "catter") != NULL;
-        return comm;
-    }
     program.listener.awaits_controller(program.listener.context, call);
     return program.team;
+}
+
+MPI_Comm program_comm_of_barrier(MPI_Comm comm)
+{
+    return program.members && !program.in_step && program_is_world(comm)
+               ? program.members
+               : program_comm_of_collective(comm, "MPI_Barrier");
 }
 
 MPI_Comm program_comm_to_count(MPI_Comm comm, bool asks_size)
@@ -148,8 +153,8 @@ MPI_Comm program_comm_to_count(MPI_Comm comm, bool asks_size)
     if (!program.is_intercepted) /* The transport makes the first such call. */
         program.is_intercepted = true;
     comm = program_comm(comm);
-    if (asks_size && !program.in_step && has_controller(comm))
-        program.has_dealt = true;
+    if (asks_size && setup_is_running() && program_is_world(comm))
+        setup_note_size_question();
     if (comm == MPI_COMM_WORLD && !program.in_step)
         program.knows_real_world = true;
     else if (comm == MPI_COMM_WORLD && asks_size && program.team_is_world)
@@ -175,10 +180,11 @@ static bool is_guarded(MPI_Comm comm)
 
 int program_note_duplicate(int code, MPI_Comm parent, MPI_Comm *made)
 {
-    MPI_Comm *place =
-        code == MPI_SUCCESS && !program.in_step && has_controller(parent) ? find_world(0) : NULL;
-    if (place)
-        *place = *made;
+    bool is_of_setup = code == MPI_SUCCESS && setup_is_running() && program_is_world(parent);
+    if (is_of_setup && !program_is_world(*made) && find_world(0))
+        *find_world(0) = *made;
+    else if (is_of_setup && !program_is_world(*made))
+        setup_note_other_call("MPI_Comm_dup too often");
     return program_note_derived(code, parent, made);
 }
 

@@ -32,11 +32,8 @@ void program_begin_step(MPI_Comm team, bool is_world);
 void program_end_step(void);
 /* Replaces MPI_COMM_WORLD and MPI_COMM_SELF, until a call with NULL. */
 void program_replace_world(const MPI_Comm *world, const MPI_Comm *self);
-/* Whether the program has asked MPI_COMM_WORLD for its rank or size outside of a step. */
-bool program_knows_real_world(void);
-/* Whether the program has asked for the size of the real world outside of a step, or has scattered
- * data over it. */
-bool program_has_dealt_over_world(void);
+/* After a change of the members, a barrier on the world behind the loop waits for these. */
+void program_replace_members(MPI_Comm members);
 /* Whether a step has asked for the size of MPI_COMM_WORLD, and got more than the workers. */
 bool program_has_miscounted(void);
 /* Whether the step may be inside of a BLACS that no guard protects. */
@@ -49,9 +46,14 @@ void program_revoke_derived(void);
 
 /* ---- for the wrappers ---- */
 
+/* Returns whether this is the real MPI_COMM_WORLD, or one of the setup's duplicates. */
+bool program_is_world(MPI_Comm comm);
 /* Each returns the communicator that MPI gets in place of the program's. */
 MPI_Comm program_comm(MPI_Comm comm);
+/* These are for calls whose answers in the setup may differ in a spawned process. */
+MPI_Comm program_comm_of_call(MPI_Comm comm, const char *call);
 MPI_Comm program_comm_of_collective(MPI_Comm comm, const char *call);
+MPI_Comm program_comm_of_barrier(MPI_Comm comm);
 MPI_Comm program_comm_to_count(MPI_Comm comm, bool asks_size);
 /* Leaves a step's team alone, which must keep its error handler. */
 MPI_Comm program_lasting_comm(MPI_Comm comm);

@@ -9,6 +9,7 @@
 
 #include "base/descriptors.h"
 #include "mpi/program_calls.h"
+#include "mpi/setup_record.h"
 #include "mpi/transport_internal.h"
 #include "mpi/ulfm.h"
 
@@ -57,6 +58,13 @@ int transport_fail_mpi(struct error *error, const char *call, int code)
     return error_set(error, ONWARD_ERR_MPI, "%s failed: %s", call, text);
 }
 
+/* han can deadlock after a loss, and a plain mpirun does not leave it out. */
+void transport_before_init(void)
+{
+    if (getenv("OMPI_MCA_mpi_ft_enable"))
+        setenv("OMPI_MCA_coll_han_priority", "-1", 0);
+}
+
 static int begin_mpi(MPI_Comm *base, bool *owns_mpi, struct error *error)
 {
     int initialized = 0, code;
@@ -67,9 +75,7 @@ static int begin_mpi(MPI_Comm *base, bool *owns_mpi, struct error *error)
                                        "onward_open got a communicator before MPI_Init");
     if (!initialized) {
         int provided;
-        /* han can deadlock after a loss, and a plain mpirun does not leave it out. */
-        if (getenv("OMPI_MCA_mpi_ft_enable"))
-            setenv("OMPI_MCA_coll_han_priority", "-1", 0);
+        transport_before_init();
         code = MPI_Init_thread(NULL, NULL, MPI_THREAD_SERIALIZED, &provided);
         if (code != MPI_SUCCESS)
             return transport_fail_mpi(error, "MPI_Init_thread", code);
@@ -93,7 +99,7 @@ static int duplicate_base(struct transport *transport, MPI_Comm base, struct err
         return transport_fail_mpi(error, "MPI_Comm_dup", code);
     MPI_Comm_set_errhandler(transport->control, transport->handler);
     MPI_Comm_rank(transport->control, &transport->rank);
-    /* Asking `base` would count as the program's own look at its world, which rules out spawns. */
+    /* Asking `base` would count as the program's own look at its world. */
     MPI_Comm_size(transport->control, &transport->size);
     /* Any member may become the controller, which hears from all. Over TCP that takes a socket for
      * each member and network. */
@@ -121,9 +127,11 @@ int transport_start(MPI_Comm base, bool spawned, struct transport **result, stru
     transport->control = transport->team = MPI_COMM_NULL;
     transport->candidate = transport->candidate_team = transport->movers = MPI_COMM_NULL;
     transport->own = transport->bridge = MPI_COMM_NULL;
-    const char *mpi_rank = spawned ? NULL : getenv("PMIX_RANK");
+    const char *mpi_rank = getenv("PMIX_RANK");
+    transport->was_spawned = spawned;
     transport->mpi_rank = mpi_rank ? (int)strtol(mpi_rank, NULL, 10) : -1;
     ignore_broken_pipes();
+    setup_suspend();
     int code = begin_mpi(&base, &transport->owns_mpi, error);
     if (code == ONWARD_OK) {
         transport->fault_tolerant = ulfm_is_on();
@@ -131,8 +139,8 @@ int transport_start(MPI_Comm base, bool spawned, struct transport **result, stru
         code = create_handler(transport, error);
     }
     if (code == ONWARD_OK)
-        code = spawned ? transport_greet(transport, base, error)
-                       : duplicate_base(transport, base, error);
+        code = spawned ? transport_greet(transport, error) : duplicate_base(transport, base, error);
+    setup_resume();
     if (code != ONWARD_OK) {
         free(transport);
         return code;
@@ -168,6 +176,8 @@ void transport_retire(struct transport *transport)
     if (is_quiet(transport)) {
         (transport->gates.are_used ? outbox_abandon : outbox_flush)(&transport->outbox);
         free_communicators(transport);
+    } else if (transport->fault_tolerant) {
+        transport_forbid_finalize();
     }
     outbox_release(&transport->outbox);
     transport->is_retired = true;
@@ -196,9 +206,9 @@ bool transport_spans_world(const struct transport *transport)
     return transport->spans_world;
 }
 
-bool transport_owns_mpi(const struct transport *transport)
+bool transport_was_spawned(const struct transport *transport)
 {
-    return transport->owns_mpi;
+    return transport->was_spawned;
 }
 
 int transport_rank(const struct transport *transport)
@@ -392,6 +402,8 @@ void transport_adopt(struct transport *transport)
         outbox_abandon(&transport->outbox);
     }
     transport->control = transport->candidate;
+    if (transport->ever_changed && transport->fault_tolerant)
+        program_replace_members(transport->control);
     transport->team = transport->candidate_team;
     transport->candidate = transport->candidate_team = transport->movers = MPI_COMM_NULL;
     transport->order_count = transport->order = 0;

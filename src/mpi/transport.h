@@ -37,13 +37,22 @@ struct transport;
  * controller and has no rank yet. */
 int transport_start(MPI_Comm base, bool spawned, struct transport **transport, struct error *error);
 
+/* The wrappers call these around MPI_Init. The second connects a spawned process to its spawner,
+ * who waits for that, and fetches the record of the setup. It returns `code`. */
+void transport_before_init(void);
+int transport_after_init(int code);
+/* The wrapper of MPI_Finalize calls this. It leaves the task, and returns true if the real call
+ * might hang. */
+bool transport_skip_finalize(void);
+bool transport_has_skipped_finalize(void);
+
 /* Frees the transport, which may be NULL. Calls MPI_Finalize if transport_start initialised MPI.
  * After a loss, change or spawn, MPI_Finalize is skipped because it may hang. */
 void transport_finish(struct transport *transport);
 
 bool transport_has_fault_tolerance(const struct transport *transport);
 bool transport_spans_world(const struct transport *transport); /* base was MPI_COMM_WORLD */
-bool transport_owns_mpi(const struct transport *transport); /* the program did not call MPI_Init */
+bool transport_was_spawned(const struct transport *transport);
 /* Lets the lineup change without ULFM, as long as no member dies. All members must call this before
  * the first change, and must not use the team but through the transport and the sums.
  * With or without ULFM, members then sleep while a change waits for the others' steps. */
@@ -56,7 +65,8 @@ int transport_pass_gate(struct transport *transport, void (*wait)(void *context,
                         void *context);
 int transport_rank(const struct transport *transport); /* in control */
 int transport_size(const struct transport *transport);
-int transport_mpi_rank(const struct transport *transport); /* in mpirun's world; -1 if spawned */
+/* Returns the rank in mpirun's world. A spawned process has played that rank in its setup. */
+int transport_mpi_rank(const struct transport *transport);
 MPI_Comm transport_team(const struct transport *transport); /* MPI_COMM_NULL: not in the lineup */
 
 /* Creates a communicator with the team's workers in another order, for steps that are repeated for
@@ -175,6 +185,7 @@ struct transport_spawn {
     const char *program;
     char **arguments; /* without the program's name; NULL at the end */
     uint32_t count;
+    const int32_t *ranks;    /* that the newcomers play in their setups */
     const char *host_file;   /* has a line with each newcomer's host; NULL for any host */
     const char *environment; /* NAME=VALUE; this and host_file must each fit TRANSPORT_INFO_BYTES */
 };
@@ -189,7 +200,7 @@ void transport_dismiss(struct transport *transport); /* controller; the newcomer
 /* A newcomer calls these three in order. It receives the news, reports ready and sleeps until
  * called, then joins. ONWARD_ERR_LOST means that the bridge broke or the join failed.
  * ONWARD_ERR_TIMEOUT means that limit_s passed. */
-int transport_take_news(struct transport *transport, void *news, size_t size, double limit_s);
+int transport_take_news(void *news, size_t size);
 int transport_await_join(struct transport *transport, double limit_s);
 int transport_enter(struct transport *transport);
 /* Broadcasts whether the controller has newcomers ready. All members call this after
@@ -208,7 +219,8 @@ void transport_retire(struct transport *transport);
 
 /* Sleeps until all living members of control have called this. With fault tolerance the wait ends
  * after limit_s, and MPI_Finalize is then skipped. A member that comes too late for the others must
- * say so, since they skip that call. Without fault tolerance, mpirun ends the wait if a rank dies. */
+ * say so, since they skip that call. Without fault tolerance, mpirun ends the wait if a rank dies.
+ */
 void transport_leave_together(struct transport *transport, bool is_late, double limit_s);
 
 #endif

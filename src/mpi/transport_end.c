@@ -9,6 +9,26 @@ static struct {
     void *context;
 } finalize_watcher;
 
+static bool is_finalize_forbidden, has_skipped_finalize;
+
+void transport_forbid_finalize(void)
+{
+    is_finalize_forbidden = true;
+}
+
+bool transport_skip_finalize(void)
+{
+    if (finalize_watcher.call)
+        finalize_watcher.call(finalize_watcher.context);
+    return has_skipped_finalize = is_finalize_forbidden;
+}
+
+bool transport_has_skipped_finalize(void)
+{
+    return has_skipped_finalize;
+}
+
+/* A program that has loaded MPI first calls MPI_Finalize past the wrapper. */
 static int on_finalize(MPI_Comm comm, int key, void *value, void *extra)
 {
     (void)comm, (void)key, (void)value, (void)extra;

@@ -41,6 +41,7 @@ struct transport {
     bool is_retired;       /* MPI is not to be called any more */
     int rank, size;        /* in control */
     int mpi_rank;
+    bool was_spawned;
     struct gates gates;
     struct {
         int64_t limit_ns, since_ns; /* since_ns 0: no change is delayed */
@@ -71,6 +72,8 @@ int transport_bridge_receive(struct transport *transport, int from, int tag, voi
                              size_t size, double limit_s);
 int transport_tell_newcomers(struct transport *transport, int tag, const void *bytes, size_t size);
 /* A newcomer's side of transport_start. */
-int transport_greet(struct transport *transport, MPI_Comm base, struct error *error);
+int transport_greet(struct transport *transport, struct error *error);
+/* Makes the program's own MPI_Finalize do nothing, because that call might hang. */
+void transport_forbid_finalize(void);
 
 #endif

@@ -7,6 +7,7 @@
  * A member that sees a failure skips to the agreement. The error handler has revoked the candidate,
  * so no other member waits for it. The next pass then has a smaller candidate. Members leave a pass
  * only through the agreement, so all are always in the same pass. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -43,7 +44,9 @@ static struct change_report report_of(struct onward *ow, int restore_code)
     memset(&report, 0, sizeof report);
     report.member = ow->member;
     report.pid = (uint32_t)getpid();
-    report.mpi_rank = transport_mpi_rank(ow->transport);
+    report.origin = (struct origin){transport_was_spawned(ow->transport),
+                                    transport_mpi_rank(ow->transport), setup_record_file()};
+    snprintf(report.setup_obstacle, sizeof report.setup_obstacle, "%s", setup_obstacle());
     report.complete_step = ow->complete_step;
     report.uncounted = ow->complete_step - marks_counted_step(ow);
     report.seen_epoch = epoch_see(ow, 0);
@@ -428,8 +431,25 @@ static void wake_idle_members(const struct onward *ow)
     }
 }
 
+/* The controller would never use its share of a scatter, and a dead worker's share is gone. */
+static void end_setup(struct onward *ow)
+{
+    setup_end();
+    if (!setup_find_scatter() || transport_size(ow->transport) < setup_world_size())
+        return;
+    error_set(&ow->error, ONWARD_ERR_INPUT,
+              "the setup calls %s on MPI_COMM_WORLD, so the controller's share of the data would "
+              "be lost: broadcast the data, and choose a worker's share by role.first and "
+              "role.count",
+              setup_find_scatter());
+    refusals_note(ow, REFUSED_ARRAY, "", ONWARD_ERR_INPUT);
+}
+
 int change_run(struct onward *ow)
 {
+    if (setup_is_running())
+        end_setup(ow);
+    verify_leave_proof(ow);
     if (ow->spawned && ow->role.epoch == 0 && await_join(ow) != ONWARD_OK)
         return ow->error.code;
     bool is_first = !seats_are_taken(&ow->seats);

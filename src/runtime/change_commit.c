@@ -1,5 +1,6 @@
 /* change_commit.c - puts an opening into effect, once all members have agreed to it. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "runtime/change_pass.h"
 #include "runtime/state/shards.h"
@@ -38,6 +39,20 @@ static void take_role(struct onward *ow, const struct pass *pass)
         slots_remove_older(ow, opening->saved);
 }
 
+/* Any member may become the controller, which hands the record to the processes that it spawns. */
+static void share_setup_record(const struct onward *ow)
+{
+    if (setup_record_file() >= 0 && ow->role.epoch > 0)
+        return;
+    for (uint32_t i = 0; i < ow->seats.count; i++) {
+        const struct seat *seat = &ow->seats.list[i];
+        if (seat->origin.record_file >= 0 && !strcmp(seat->host, ow->host) &&
+            (seat->member == ow->member ||
+             setup_share_record((pid_t)seat->pid, seat->origin.record_file)))
+            return;
+    }
+}
+
 /* Adopts the communicators and the seats of the pass. Returns the old seats, which the caller
  * frees. They count as empty until the first epoch. */
 static struct seats take_seats(struct onward *ow, struct pass *pass)
@@ -53,6 +68,7 @@ static struct seats take_seats(struct onward *ow, struct pass *pass)
     pass->seats = (struct seats){0};
     pass->heritage = (struct heritage){0};
     transport_adopt(ow->transport);
+    share_setup_record(ow);
     bool first = ow->role.epoch == 0;
     if (first)
         before.count = 0;

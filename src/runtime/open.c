@@ -59,7 +59,7 @@ static int exchange_news(struct onward *ow, struct open_news *news)
 {
     int rank, size;
     if (ow->spawned)
-        return transport_take_news(ow->transport, news, sizeof *news, NEWS_LIMIT_S);
+        return transport_take_news(news, sizeof *news);
     int code = transport_await_first(ow->transport, CLAIM_LIMIT_S + NEWS_LIMIT_S);
     if (code != ONWARD_OK)
         return code;

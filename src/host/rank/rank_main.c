@@ -280,7 +280,10 @@ int main(int argc, char **argv)
     struct error error;
     struct program program;
     pid_t daemon = getppid();
-    spawned_take_environment("");
+    if (argc > 1 && !strcmp(argv[1], RANK_SPAWNED) && !spawned_fetch_environment()) {
+        say("onward-rank: the launcher does not tell the environment of a spawned process");
+        return NOT_STARTED;
+    }
     if (!read_arguments(argc, argv, &program)) {
         say("onward-rank: expected a program");
         return EXIT_USAGE;

@@ -1,12 +1,14 @@
 /* lost_hosts.c - see lost_hosts.h. */
 #include "launch/supervise/lost_hosts.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/keeper_call.h"
 #include "launch/follow/event.h"
+#include "store/io/file.h"
 
 /* The daemons and mpirun get so long to pass on the last output of the ranks. */
 static const double last_output_s = 1;
@@ -23,11 +25,18 @@ static json_t *members_of(struct lost_hosts *lost, long long incarnation)
     return json_object_get(lost->members, key);
 }
 
+static void forget_spawn(struct lost_hosts *lost)
+{
+    if (*lost->environment_key)
+        board_set(&lost->task->board, lost->environment_key, NULL);
+}
+
 /* The members of a standby mpirun tell their names before their incarnation begins. */
 void lost_hosts_begin(struct lost_hosts *lost)
 {
     json_object_clear(members_of(lost, lost->task->incarnation - 1));
     json_decref(lost->fenced);
+    forget_spawn(lost);
     *lost = (struct lost_hosts){.task = lost->task,
                                 .monitor = lost->monitor,
                                 .members = lost->members,
@@ -46,6 +55,23 @@ void lost_hosts_take_member(struct lost_hosts *lost, uint32_t host, const json_t
     const char *name = lost->task->places->list[host].host.name;
     json_object_set_new(
         members, name, json_sprintf("%s\n%s", event_text(members, name), event_text(call, "name")));
+}
+
+json_t *lost_hosts_take_spawn(struct lost_hosts *lost, const json_t *call)
+{
+    char path[PATH_MAX];
+    struct error error;
+    const char *hosts = event_text(call, "hosts");
+    forget_spawn(lost);
+    snprintf(lost->environment_key, sizeof lost->environment_key, "%s", event_text(call, "key"));
+    board_set(&lost->task->board, lost->environment_key,
+              json_string(event_text(call, "environment")));
+    if (file_join(path, sizeof path, lost->monitor->mpirun->session.path, "spawned.hosts",
+                  &error) == ONWARD_OK &&
+        (!*hosts || file_replace(path, hosts, strlen(hosts), &error) == ONWARD_OK))
+        return json_string(path);
+    task_warn(lost->task, error.text);
+    return NULL;
 }
 
 /* A host that is only cut off may still reach the run directory. The members hear first, because

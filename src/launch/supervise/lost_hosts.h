@@ -15,6 +15,7 @@ struct lost_hosts {
     uint32_t count;  /* of the hosts that the running mpirun has lost */
     bool has_detached_agents, are_spawns_over;
     struct keepers_call slots_call; /* the controller's question where it may spawn */
+    char environment_key[96];       /* of the newest spawn on the board, or "" */
     double empty_s;                 /* since when no rank is left; 0: there is one */
 };
 
@@ -24,6 +25,8 @@ void lost_hosts_close(struct lost_hosts *lost);
 
 /* Takes the call by which a member tells its name in MPI. */
 void lost_hosts_take_member(struct lost_hosts *lost, uint32_t host, const json_t *call);
+/* Takes the call that precedes a spawn. Returns the path of its host file, or NULL. */
+json_t *lost_hosts_take_spawn(struct lost_hosts *lost, const json_t *call);
 /* Tells all members that the processes of this host are dead, and fences any that still live. */
 void lost_hosts_declare(struct lost_hosts *lost, const struct place *place);
 

@@ -141,6 +141,8 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
         log_event(s, json_object_get(message, "event"));
     else if (!strcmp(kind, "member"))
         lost_hosts_take_member(&s->lost_hosts, host, message);
+    else if (!strcmp(kind, "spawn") && is_running)
+        value = lost_hosts_take_spawn(&s->lost_hosts, message);
     else if (!strcmp(kind, "request") && is_running)
         value = request_queue_fetch(&task->requests);
     else if (!strcmp(kind, "script") && (is_current || is_of_step))
@@ -399,8 +401,9 @@ static void tell_progress(struct supervision *s)
         .least_workers = s->job_step.settings ? 0 : status->least_workers, /* see layout.h */
         .step = monitor_newest_step(&s->monitor),
         .left_s = status->pace.eta_s > 0 ? status->pace.eta_s : 0, /* NaN if it is missing */
-        .moved_s = s->cause.program_end.runs ? s->monitor.opening.worked_s
-                                             : beats_moved_s(s->monitor.detector.beats, clock_now_s()),
+        .moved_s = s->cause.program_end.runs
+                       ? s->monitor.opening.worked_s
+                       : beats_moved_s(s->monitor.detector.beats, clock_now_s()),
         .leaves_until_s = s->monitor.timing.leaves_until_s};
     progress.has_status &= status->epoch > 0 || status->exit_code >= 0;
     task_tell(&s->task,

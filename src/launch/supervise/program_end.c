@@ -153,7 +153,7 @@ void program_end_judge(struct program_end *end, bool has_lost_host)
     if (!(process = find_unfinished(end)))
         return;
     end->failure.is_cut = is_running(end, process) && !mpirun->ended;
-    const char *how = !end->failure.is_cut                 ? "was lost"
+    const char *how = !end->failure.is_cut                  ? "was lost"
                       : end->task->supervisor.stop.is_asked ? "was stopped"
                                                             : "hung, and was killed";
     snprintf(end->failure.text, sizeof end->failure.text,

@@ -262,7 +262,8 @@ int supervise(const struct supervise_settings *settings, struct supervise_result
             s->flush.task = s->lost_hosts.task = s->cause.program_end.task = &s->task;
     s->plain.mpirun = s->monitor.mpirun = &s->mpirun;
     s->monitor.plain = &s->plain;
-    s->health.monitor = s->cause.monitor = s->lost_hosts.monitor = s->cause.program_end.monitor = &s->monitor;
+    s->health.monitor = s->cause.monitor = s->lost_hosts.monitor = s->cause.program_end.monitor =
+        &s->monitor;
     s->cause.job_step = &s->job_step;
     s->cause.yield = &s->requests.yield;
     s->leadership.host_file = settings->hostfile;

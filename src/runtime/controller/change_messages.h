@@ -3,6 +3,7 @@
 #ifndef RUNTIME_CHANGE_MESSAGES_H
 #define RUNTIME_CHANGE_MESSAGES_H
 
+#include "mpi/setup_record.h"
 #include "runtime/member/handle.h"
 #include "store/checkpoint/copy.h"
 
@@ -38,7 +39,8 @@ struct report_of_relay {
 struct change_report {
     uint32_t member; /* 0: not registered yet */
     uint32_t pid;
-    int32_t mpi_rank; /* as in struct seat */
+    struct origin origin;
+    char setup_obstacle[SETUP_OBSTACLE_BYTES]; /* see setup_record.h */
     struct report_of_relay relay;
     int64_t complete_step, uncounted; /* see struct message */
     int64_t seen_epoch;
@@ -65,8 +67,9 @@ struct change_report {
      * The text is "" if the member can start. */
     char refusal[WARNING_BYTES];
     int32_t refusal_code;
-    uint32_t wrong_member; /* the member found to compute wrong bits; 0: none */
-    int64_t reached_step;  /* step before the rollback to the verified state; -1: no rollback */
+    uint32_t wrong_member;  /* the member found to compute wrong bits; 0: none */
+    bool is_newcomer_wrong; /* That member has failed the check of its first step. */
+    int64_t reached_step;   /* step before the rollback to the verified state; -1: no rollback */
 };
 
 /* If is_now is set, the opening ends the task instead of starting an epoch. */

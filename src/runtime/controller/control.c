@@ -1,7 +1,6 @@
 /* control.c - the controller's messages, time, and its part in an epoch change. What it does on
  * behalf of the core is in control_act.c. */
 #include "runtime/controller/control.h"
-#include "mpi/program_calls.h"
 #include "runtime/controller/waits.h"
 #include "runtime/member/fault.h"
 #include "store/checkpoint/flush.h"
@@ -206,25 +205,28 @@ void control_tick(struct onward *ow)
     }
 }
 
-/* A spawned process is rank 0 of a world of its own. It would run what the program means for rank
- * 0, and miss what the ranks have shared. A launcher replaces members by a restart instead. */
-static void rule_out_spawns(struct onward *ow)
+/* Without a record of the setup, only a restart by the launcher brings new members. */
+static void rule_out_spawns(struct onward *ow, const struct change_report *reports, int count)
 {
     const struct controller_policy *policy = controller_get_policy(ow->control->core);
-    if (!policy->can_spawn || (transport_owns_mpi(ow->transport) && !program_knows_real_world()))
+    int i = 0;
+    while (i < count && !*reports[i].setup_obstacle)
+        i++;
+    if (i == count || !policy->can_spawn)
         return;
-    if (policy->can_relaunch)
-        controller_stop_spawns(ow->control->core);
-    else if (policy->replace == REPLACE_SPAWN)
-        control_warn(ow, "the program uses MPI before its loop: a replacement will run that code "
-                         "alone, as rank 0 of its own MPI_COMM_WORLD");
+    if (policy->replace == REPLACE_SPAWN && transport_has_fault_tolerance(ow->transport) &&
+        !setup_find_scatter())
+        control_warn(ow, "%s, so no process can be spawned: %s", reports[i].setup_obstacle,
+                     policy->can_relaunch ? "a restart of all processes replaces a lost worker"
+                                          : "only a spare can replace a lost worker");
+    controller_stop_spawns(ow->control->core);
 }
 
-static void start_core(struct onward *ow, int count)
+static void start_core(struct onward *ow, const struct change_report *reports, int count)
 {
     struct control *control = ow->control;
     control->started = true;
-    rule_out_spawns(ow);
+    rule_out_spawns(ow, reports, count);
     struct controller_event start = {.type = EVENT_START, .member = 1};
     control_fill_start(ow, &start);
     control_feed(ow, start);
@@ -352,7 +354,7 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
     struct control *control = ow->control;
     if (!control->started) {
         control_find_reached_step(ow, reports, count);
-        start_core(ow, count);
+        start_core(ow, reports, count);
     }
     control_find_checkpoint(ow);
     control_identify(ow, reports, count, seats);

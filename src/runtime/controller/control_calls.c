@@ -128,6 +128,22 @@ json_t *control_ask_slot_limits(const struct onward *ow)
     return NULL;
 }
 
+bool control_announce_spawn(const struct onward *ow, const char *key, const char *environment,
+                            const char *host_lines, char *host_file, size_t host_file_bytes)
+{
+    json_t *request = name_call(ow, "spawn");
+    json_object_update_new(request, json_pack("{s:s, s:s, s:s}", "key", key, "environment",
+                                              environment, "hosts", host_lines));
+    int fd = call(request);
+    json_t *path = await_value(&fd, slots_limit_s);
+    keeper_call_end(&fd);
+    bool fits = json_is_string(path) && json_string_length(path) < host_file_bytes;
+    if (fits)
+        strcpy(host_file, json_string_value(path));
+    json_decref(path);
+    return fits;
+}
+
 /* MPI reports only a killed process to the other members. */
 static void confirm(const struct onward *ow, bool is_minority)
 {

@@ -36,6 +36,11 @@ bool control_fetch_request(struct onward *ow, struct run_request *request);
  * silent, drained or sick. Returns NULL if the launcher does not answer. */
 json_t *control_ask_slot_limits(const struct onward *ow);
 
+/* Has the launcher put the newcomers' environment on its board under `key`, and write their hosts
+ * into a file that mpirun can read. Returns whether `host_file` has received that file's path. */
+bool control_announce_spawn(const struct onward *ow, const char *key, const char *environment,
+                            const char *host_lines, char *host_file, size_t host_file_bytes);
+
 /* A member that is cut off from its launcher sees the other hosts vanish, and would go on alone. So
  * the launcher has to confirm the incarnation first. Without that the member kills itself. The
  * first call is for a member that takes over, and the second for the reports of a change. */

@@ -35,7 +35,7 @@ void control_identify(struct onward *ow, const struct change_report *reports, in
     for (int i = 0; i < count; i++) {
         seats[i].member = known_member(ow->control, &reports[i], i);
         seats[i].pid = reports[i].pid;
-        seats[i].mpi_rank = reports[i].mpi_rank;
+        seats[i].origin = reports[i].origin;
         seats[i].program = reports[i].relay.program;
         seats[i].is_vacant = reports[i].relay.is_vacant;
         memcpy(seats[i].host, reports[i].host, sizeof seats[i].host);
@@ -291,7 +291,9 @@ static void write_members(struct onward *ow)
                                    .pid = seat->program > 0 ? (uint32_t)seat->program : seat->pid,
                                    .relay_pid = ow->occupant.is_relay ? seat->pid : 0,
                                    .epoch = seat->epoch,
- .has_mpi_rank = seat->mpi_rank >= 0, .mpi_rank = seat->mpi_rank};
+                                   .has_mpi_rank =
+                                       !seat->origin.is_spawned && seat->origin.mpi_rank >= 0,
+                                   .mpi_rank = seat->origin.mpi_rank};
         snprintf(one->role, sizeof one->role, "%s", role_of(seat));
         snprintf(one->host, sizeof one->host, "%s", seat->host);
         for (int32_t rank = one->rank; (rank = served_next(&ow->served, seat->rank, rank)) >= 0;) {

@@ -43,7 +43,9 @@ void control_take_verdict(struct onward *ow, const struct change_report *reports
         if (wrong == 0 || wrong == control->verdicts.wrong_member || !seat)
             continue;
         control->verdicts.wrong_member = wrong;
-        if (count_members(reports, count, seat->host, false) > 0)
+        if (reports[i].is_newcomer_wrong)
+            controller_replace_by_spares(control->core);
+        else if (count_members(reports, count, seat->host, false) > 0)
             drain_host(ow, seat->host, count_members(reports, count, seat->host, true) > 0);
     }
 }

@@ -178,44 +178,119 @@ static pid_t find_daemon(void)
     return process.parent;
 }
 
-/* MPI passes only a few hundred bytes to mpirun and the newcomers, so the rest is in files. */
+/* MPI passes only a few hundred bytes to mpirun and the newcomers. The launcher keeps the rest, so
+ * that a full or read-only run directory stops no spawn. Without a launcher it lies in files. */
+struct spawn_notes {
+    char end_key[64];
+    char environment[TRANSPORT_INFO_BYTES]; /* sets SPAWNED_VARIABLE */
+    char host_file[TRANSPORT_INFO_BYTES];
+};
+
+/* Newcomers on this host alone can read the folder of its daemon. */
 static int name_file(const struct onward *ow, const char *prefix, const char *name,
                      char text[TRANSPORT_INFO_BYTES], struct error *error)
 {
-    if (snprintf(text, TRANSPORT_INFO_BYTES, "%s%s/%s", prefix, ow->run.path, name) <
+    const char *session = getenv("PMIX_SERVER_TMPDIR");
+    const char *folder = session && !*ow->options.hosts ? session : ow->run.path;
+    if (snprintf(text, TRANSPORT_INFO_BYTES, "%s%s/%s", prefix, folder, name) <
         TRANSPORT_INFO_BYTES)
         return ONWARD_OK;
     return error_set(error, ONWARD_ERR_LIMIT,
                      "%s/%s: the path is too long to be handed to a spawned process, expected at "
                      "most %zu bytes",
-                     ow->run.path, name, TRANSPORT_INFO_BYTES - 1 - strlen(prefix));
+                     folder, name, TRANSPORT_INFO_BYTES - 1 - strlen(prefix));
 }
 
-/* Writes a line for each newcomer. `hosts` is NAME:COUNT,... An mpirun that was given no hosts
- * knows its own only by the name that the host has for itself. */
-static int write_host_file(const struct onward *ow, const char *path, const char *hosts,
-                           struct error *error)
+static int write_files(const struct onward *ow, const char *environment, const char *host_lines,
+                       struct spawn_notes *notes, struct error *error)
 {
-    char name[PLACE_NAME_BYTES];
-    struct file_stream stream;
-    int code = file_stream_open(&stream, path, error);
-    if (code != ONWARD_OK)
-        return code;
-    for (uint32_t count; place_next_host(&hosts, name, &count);) {
-        bool is_own = place_same_host(control_listed_host(ow, name), ow->host);
-        while (count-- > 0)
-            fprintf(stream.file, "%s\n", is_own ? ow->host : name);
-    }
-    return file_stream_finish(ONWARD_OK, &stream, error);
+    static const char prefix[] = SPAWNED_VARIABLE "=";
+    int code = name_file(ow, prefix, ENVIRONMENT_FILE, notes->environment, error);
+    if (code == ONWARD_OK)
+        code = spawned_write(notes->environment + strlen(prefix), environment, error);
+    if (code == ONWARD_OK && *host_lines)
+        code = name_file(ow, "", HOST_FILE, notes->host_file, error);
+    return code == ONWARD_OK && *host_lines
+               ? file_replace(notes->host_file, host_lines, strlen(host_lines), error)
+               : code;
 }
 
 static void remove_files(const struct onward *ow)
 {
     char path[TRANSPORT_INFO_BYTES];
+    if (keeper_call_is_possible())
+        return;
     if (name_file(ow, "", ENVIRONMENT_FILE, path, NULL) == ONWARD_OK)
         unlink(path);
     if (name_file(ow, "", HOST_FILE, path, NULL) == ONWARD_OK)
         unlink(path);
+}
+
+static int tell_launcher(const struct onward *ow, const char *environment, const char *host_lines,
+                         struct spawn_notes *notes, struct error *error)
+{
+    char key[sizeof notes->end_key + 16];
+    snprintf(key, sizeof key, "%s/environment", notes->end_key);
+    snprintf(notes->environment, sizeof notes->environment, SPAWNED_VARIABLE "=%s", key);
+    if (control_announce_spawn(ow, key, environment, host_lines, notes->host_file,
+                               sizeof notes->host_file))
+        return ONWARD_OK;
+    return error_set(error, ONWARD_ERR_IO,
+                     "the launcher has not stored the hosts and the environment (%zu bytes)",
+                     strlen(environment) / 2);
+}
+
+/* Returns a line for each newcomer, or NULL. `hosts` is NAME:COUNT,... An mpirun that was given no
+ * hosts knows its own only by the name that the host has for itself. */
+static char *list_hosts(const struct onward *ow, const char *hosts, uint32_t total)
+{
+    char name[PLACE_NAME_BYTES], *lines = calloc((size_t)total + 1, PLACE_NAME_BYTES + HOST_BYTES);
+    char *end = lines;
+    for (uint32_t count; lines && place_next_host(&hosts, name, &count);) {
+        bool is_own = place_same_host(control_listed_host(ow, name), ow->host);
+        while (count-- > 0)
+            end = stpcpy(stpcpy(end, is_own ? ow->host : name), "\n");
+    }
+    return lines;
+}
+
+static int store_notes(const struct onward *ow, const char *hosts, uint32_t count,
+                       struct spawn_notes *notes, struct error *error)
+{
+    snprintf(notes->end_key, sizeof notes->end_key, "spawned/%u/%lld", ow->member,
+             (long long)clock_ns());
+    char *environment = spawned_encode_environment(find_daemon(), notes->end_key);
+    char *host_lines = list_hosts(ow, hosts, count);
+    int code = !environment || !host_lines
+                   ? error_set(error, ONWARD_ERR_MEMORY, "no memory to spawn")
+                   : (keeper_call_is_possible() ? tell_launcher : write_files)(
+                         ow, environment, host_lines, notes, error);
+    free(environment);
+    free(host_lines);
+    return code;
+}
+
+/* Each newcomer plays the rank of a lost process, since a setup may name its files by the rank. Any
+ * further one plays the last rank. Returns NULL without memory. */
+static int32_t *choose_ranks(const struct onward *ow, uint32_t count)
+{
+    int32_t size = setup_world_size(), next = 1, *ranks = calloc(count, sizeof *ranks);
+    bool *is_alive = calloc((size_t)size, sizeof *is_alive);
+    if (!is_alive) {
+        free(ranks);
+        return NULL;
+    }
+    for (const struct seat *seat = ow->seats.list; seat < ow->seats.list + ow->seats.count; seat++)
+        if (seat->origin.mpi_rank >= 0 && seat->origin.mpi_rank < size)
+            is_alive[seat->origin.mpi_rank] |=
+                controller_find(ow->control->core, seat->member) != NULL;
+    for (uint32_t i = 0; ranks && i < count; i++) {
+        while (next < size && is_alive[next])
+            next++;
+        ranks[i] = next < size ? next++ : size - 1;
+    }
+    free(is_alive);
+    return ranks;
 }
 
 /* From MAX_FAILURES on, control_is_barred() tells the launcher. The controller keeps trying, in
@@ -262,25 +337,23 @@ static int spawn_watched(struct onward *ow, const struct command *command,
 static int spawn_on(struct onward *ow, const struct command *command, const char *hosts,
                     uint32_t count, struct error *error)
 {
-    static const char prefix[] = SPAWNED_VARIABLE "=";
-    char environment[TRANSPORT_INFO_BYTES], host_file[TRANSPORT_INFO_BYTES], end_key[64];
-    snprintf(end_key, sizeof end_key, "spawned/%u/%lld", ow->member, (long long)clock_ns());
+    struct spawn_notes notes;
+    int32_t *ranks = choose_ranks(ow, count);
     struct newcomer_watch watch = {
-        .lost_hosts = ow->lost_hosts, .hosts = hosts, .end_key = end_key};
+        .lost_hosts = ow->lost_hosts, .hosts = hosts, .end_key = notes.end_key};
     struct transport_spawn spawn = {.program =
                                         *command->parent ? command->parent : command->program,
                                     .arguments = (char **)command->arguments,
                                     .count = count,
-                                    .host_file = *hosts ? host_file : NULL,
-                                    .environment = environment};
-    int code = name_file(ow, prefix, ENVIRONMENT_FILE, environment, error);
+                                    .ranks = ranks,
+                                    .host_file = *hosts ? notes.host_file : NULL,
+                                    .environment = notes.environment};
+    int code = ranks ? store_notes(ow, hosts, count, &notes, error)
+                     : error_set(error, ONWARD_ERR_MEMORY, "no memory to spawn");
     if (code == ONWARD_OK)
-        code = spawned_write(environment + strlen(prefix), find_daemon(), end_key, error);
-    if (code == ONWARD_OK && *hosts)
-        code = name_file(ow, "", HOST_FILE, host_file, error);
-    if (code == ONWARD_OK && *hosts)
-        code = write_host_file(ow, host_file, hosts, error);
-    return code == ONWARD_OK ? spawn_watched(ow, command, &spawn, &watch, error) : code;
+        code = spawn_watched(ow, command, &spawn, &watch, error);
+    free(ranks);
+    return code;
 }
 
 /* A plain mpirun kills all processes of a spawn when one of them dies, so it gets one at a time. */
@@ -330,7 +403,9 @@ static void start_ordered(struct onward *ow)
     uint32_t count = control->spawns.wanted;
     control->spawns.wanted = 0;
     announce(ow, true);
-    watchdog_arm(ow->marks.watchdog, options_spawn_limit_s(), WATCHDOG_KILL);
+    double record_s = options_change_limit_s(&ow->options, count * setup_record_bytes()) -
+                      ow->options.reform_limit_s;
+    watchdog_arm(ow->marks.watchdog, options_spawn_limit_s() + record_s, WATCHDOG_KILL);
     mark_blocked(ow, true);
     int code = start_newcomers(ow, count, &error);
     mark_blocked(ow, false);

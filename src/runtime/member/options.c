@@ -74,7 +74,7 @@ void onward_options_init_sized(struct onward_options *options, size_t size)
 {
     struct onward_options all;
     size_t known = size < sizeof all ? size : sizeof all;
-    spawned_take_environment("ONWARD_");
+    spawned_read_settings();
     fill_in(&all);
     all.size = known;
     memset(options, 0, size); /* a newer header has settings that this library does not know */

@@ -9,10 +9,17 @@
 
 enum { HOST_BYTES = 64 };
 
+/* How a member has come into the task. */
+struct origin {
+    bool is_spawned;
+    int32_t mpi_rank;    /* see transport_mpi_rank */
+    int32_t record_file; /* the member's descriptor of the setup's record, or -1 */
+};
+
 struct seat {
     uint32_t member, pid;
-    int32_t rank;    /* in the lineup; -1: none */
-    int32_t mpi_rank; /* in the world of mpirun; -1: the member was spawned */
+    int32_t rank; /* in the lineup; -1: none */
+    struct origin origin;
     int32_t program; /* the process that this relay stands in for; 0: none */
     bool is_vacant;  /* the member is a relay without a program */
     bool draining;

@@ -25,6 +25,8 @@ enum {
     COMPARE_NS,
     DOUBLE_NS,
     OPEN_NS,
+    UNPROVEN_MEMBER,
+    HAS_REFERENCE,
     HEAD_COUNT
 };
 
@@ -45,13 +47,15 @@ int verify_create(struct onward *ow)
                          "environment variable ONWARD_VERIFY is '%s', expected auto, off or a "
                          "number of steps",
                          text);
-    if (every == RHYTHM_OFF || ow->options.service)
+    bool only_proves = !(text && *text) && ow->options.replace == ONWARD_REPLACE_SPAWN;
+    if ((every == RHYTHM_OFF && !only_proves) || ow->options.service)
         return ONWARD_OK;
     ow->verify = calloc(1, sizeof *ow->verify);
     if (!ow->verify)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to verify the steps");
     ow->verify->every = every;
-    ow->verify->is_by_lineup = ow->options.fixed_ranks > 0; /* a doubled step has other ranks */
+    if (ow->options.fixed_ranks > 0) /* a doubled step has other ranks */
+        onward_verify_states_only(ow);
     ow->verify->copy.step = ow->verify->reached_step = -1;
     ow->verify->processor = verify_processor("/proc/cpuinfo");
     return ONWARD_OK;
@@ -60,7 +64,7 @@ int verify_create(struct onward *ow)
 void onward_verify_states_only(struct onward *ow)
 {
     if (ow->verify)
-        ow->verify->is_by_lineup = true;
+        ow->verify->is_by_lineup = ow->verify->proof.is_impossible = true;
 }
 
 void verify_release(struct onward *ow)
@@ -87,16 +91,34 @@ bool verify_is_on(const struct onward *ow)
     return ow->verify && !ow->verify->lacks_room && ow->array_count > 0 && !read_only_any(ow);
 }
 
+bool verify_needs_proof(const struct onward *ow)
+{
+    const struct verify_proof *proof = &ow->verify->proof;
+    return !proof->is_done && !proof->is_impossible &&
+           (transport_was_spawned(ow->transport) ||
+            (ow->role.epoch == 1 && setup_may_depend_on_rank()));
+}
+
+void verify_leave_proof(struct onward *ow)
+{
+    if (!verify_is_in_trial(ow) || !ow->verify->trial.core.is_proof)
+        return;
+    if (!shards_any(ow)) /* Shards go back to their copies, which have not taken that step. */
+        verify_go_back(ow, 0);
+    verify_trial_reset(ow);
+}
+
 void verify_opened(struct onward *ow)
 {
     struct verify *verify = ow->verify;
     if (!verify || ow->role.rank < 0)
         return;
-    if (read_only_any(ow) && verify->every != RHYTHM_AUTO && ow->role.rank == 0)
+    if (read_only_any(ow) && verify->every > RHYTHM_AUTO && ow->role.rank == 0)
         worker_note_warning(ow, "--verify has no effect on a task with read-only arrays");
     verify->home = ow->role;
     verify->orders.count = 0;
     verify->wrong.member = 0;
+    verify->wrong.is_newcomer = verify->proof.is_due = false;
     verify->wants_comparison = verify->is_alarmed = verify->lacks_room = false;
     verify->reached_step = -1;
     verify->trial.core.round = 0;
@@ -124,8 +146,9 @@ static void plan(struct onward *ow)
     struct verify *verify = ow->verify;
     const struct rhythm_costs *costs = &verify->agreed;
     int64_t step = ow->complete_step, talk_step = step + FIRST_TALK_STEPS;
-    bool is_measured = verify->every != RHYTHM_AUTO || costs->step_ns > 0;
-    bool compares = !verify->is_by_processor && !shards_any(ow);
+    bool only_proves = verify->every == RHYTHM_OFF;
+    bool is_measured = verify->every > RHYTHM_AUTO || (costs->step_ns > 0 && !only_proves);
+    bool compares = !verify->is_by_processor && !shards_any(ow) && !only_proves;
     verify->compare_step = verify->double_step = INT64_MAX;
     if (costs->step_ns > 0)
         talk_step = step + 1 + talk_pause_ns / costs->step_ns;
@@ -138,7 +161,10 @@ static void plan(struct onward *ow)
     /* A mistake of the program shows early. */
     if (compares && step < FIRST_TALK_STEPS && verify->every == RHYTHM_AUTO)
         verify->compare_step = smaller(verify->compare_step, FIRST_TALK_STEPS);
-    verify->next_step = smaller(smaller(verify->compare_step, verify->double_step), talk_step);
+    if (verify->proof.is_due)
+        verify->double_step = step;
+    verify->next_step = smaller(smaller(verify->compare_step, verify->double_step),
+                                only_proves ? INT64_MAX : talk_step);
     if (step >= ow->options.step_count)
         verify->next_step = INT64_MAX;
     verify->begin_ns = clock_ns();
@@ -149,7 +175,8 @@ static uint64_t log_limit(const struct onward *ow)
 {
     const struct verify *verify = ow->verify;
     uint64_t bytes = (uint64_t)verify->agreed.step_ns / LOG_DIVISOR;
-    if (shards_any(ow)) /* the log serves only comparisons of states */
+    if (shards_any(ow) ||
+        verify->every == RHYTHM_OFF) /* the log serves only comparisons of states */
         return 0;
     if (verify->every != RHYTHM_AUTO)
         return UINT64_MAX;
@@ -164,12 +191,21 @@ void verify_go_on(struct onward *ow)
     plan(ow);
 }
 
+void verify_end_proof(struct onward *ow)
+{
+    ow->verify->proof.is_done = true;
+    ow->verify->proof.is_due = false;
+}
+
 /* Keeps the agreed state as the verified one, and starts a doubled step if one is due. */
 static enum verify_way end_agreed(struct onward *ow, int64_t sum_ns)
 {
     struct verify *verify = ow->verify;
     bool was_doubled = verify->trial.core.is_doubled;
-    bool doubles = !was_doubled && ow->complete_step >= verify->double_step &&
+    if (verify->trial.core.is_proof)
+        verify_end_proof(ow);
+    bool doubles = !was_doubled &&
+                   (ow->complete_step >= verify->double_step || verify->proof.is_due) &&
                    ow->complete_step < ow->options.step_count;
     int64_t sum = verify->trial.values[0][HEAD_COUNT];
     if (verify->trial.pass > 0)
@@ -211,6 +247,8 @@ static void fill_head(struct onward *ow, int64_t *values)
     values[COMPARE_NS] = verify->own.compare_ns;
     values[DOUBLE_NS] = verify->own.double_ns;
     values[OPEN_NS] = now_ns - verify->open_ns;
+    values[UNPROVEN_MEMBER] = verify_needs_proof(ow) ? ow->member : 0;
+    values[HAS_REFERENCE] = !verify_needs_proof(ow);
 }
 
 static void take_head(struct verify *verify, const int64_t *values)
@@ -226,6 +264,10 @@ static void take_head(struct verify *verify, const int64_t *values)
     verify->has_several_kinds = values[PROCESSOR] != -values[MINUS_PROCESSOR];
     verify->wrong.count = (uint32_t)values[WRONG_COUNT];
     verify->wants_comparison = false;
+    verify->proof.member = (uint32_t)values[UNPROVEN_MEMBER];
+    verify->proof.has_reference = values[HAS_REFERENCE];
+    verify->proof.is_due =
+        verify->proof.member != 0 && verify->home.size > 1 && !verify->has_several_kinds;
 }
 
 void verify_want_comparison(struct onward *ow)
@@ -256,6 +298,7 @@ bool verify_allows_deal(const struct onward *ow)
 {
     const struct verify *verify = ow->verify;
     return !verify_is_on(ow) || verify->is_by_processor ||
+           (verify->every == RHYTHM_OFF && !verify_is_in_trial(ow)) ||
            (verify->trial.pass == 0 && verify->copy.step == ow->complete_step);
 }
 
@@ -309,7 +352,9 @@ static int64_t *fill_in(struct onward *ow, size_t *count)
         return values;
     }
     values[HEAD_COUNT + verify->home.rank] = verify_state_sum(ow, trial->arrays[trial->pass]);
-    if (contributions > 0)
+    bool is_left_out = trial->core.is_proof && trial->pass == 2 && verify_needs_proof(ow) &&
+                       verify->proof.has_reference;
+    if (contributions > 0 && !is_left_out)
         memcpy(values + HEAD_COUNT + trial->core.size, trial->contributions,
                contributions * sizeof *values);
     return values;

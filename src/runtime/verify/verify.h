@@ -13,6 +13,9 @@
  *   judge    core/verdict.h names the culprit. That worker ends itself, which is a loss like any
  *            other, and the others go on from the verified state.
  *
+ * A spawned worker proves itself: its first step is doubled, and counts only if the others compute
+ * its subtasks alike. So is the first step of a program whose setup may have used its rank.
+ *
  * Sharded state is only doubled. The second time each worker passes its shard to a neighbour, and
  * each shard has to end with the same checksum. A loss goes back to the copies, as any other does.
  *
@@ -27,7 +30,8 @@
 
 struct verify;
 
-/* Reads ONWARD_VERIFY. ow->verify stays NULL where nothing is to be verified. */
+/* Reads ONWARD_VERIFY. ow->verify stays NULL where nothing is to be verified. Without the variable,
+ * only proofs are made. */
 int verify_create(struct onward *ow);
 void verify_release(struct onward *ow);
 
@@ -36,6 +40,8 @@ void verify_prepare(struct onward *ow);
 
 /* Call this when an epoch has opened and this member has its role. */
 void verify_opened(struct onward *ow);
+/* Call this before an epoch change. Takes back a step whose proof is not complete. */
+void verify_leave_proof(struct onward *ow);
 /* Adds the findings of verification to this member's report in an epoch change. */
 void verify_report(const struct onward *ow, struct change_report *report);
 

@@ -106,19 +106,19 @@ static void end_myself(struct onward *ow)
 /* Records the finding, and makes the faulty worker kill itself. A barrier first lets all workers
  * finish their rollback: without ULFM the death ends them all, and the next start reads their local
  * copies. The worker dies even if a loss breaks the barrier. */
-static enum verify_way accuse(struct onward *ow, uint32_t worker, const char *text)
+static enum verify_way accuse(struct onward *ow, uint32_t member, bool is_self, const char *text)
 {
     struct verify *verify = ow->verify;
     int64_t none = 0;
     verify->wrong.count++;
     verify->wrong.until_ns = clock_ns() + wrong_pause_ns;
     snprintf(verify->wrong.text, sizeof verify->wrong.text, "%.255s", text);
-    verify->wrong.member = seat_of(ow, worker)->member;
+    verify->wrong.member = member;
     verify->wrong.wait_until_ns = clock_ns() + end_limit_ns;
     fault_at_phase(ow, INJECT_PHASE_VERDICT);
     if (transport_max(ow->transport, &none, 1) != ONWARD_OK)
         transport_note_loss(ow->transport);
-    if (verify->home.rank == (int)worker)
+    if (is_self)
         end_myself(ow);
     return VERIFY_WAIT;
 }
@@ -210,7 +210,10 @@ static enum verify_way settle(struct onward *ow, const struct verdict *verdict, 
             ow->verify->home.size > 1 ? "it is removed" : "no other worker is there");
         if (ow->verify->wrong.count >= MAX_WRONG)
             return give_up_on_many(ow, steps, item);
-        return ow->verify->home.size > 1 ? accuse(ow, verdict->worker, text) : go_on(ow, text);
+        if (ow->verify->home.size == 1)
+            return go_on(ow, text);
+        return accuse(ow, seat_of(ow, verdict->worker)->member,
+                      ow->verify->home.rank == (int)verdict->worker, text);
     case VERDICT_SOMEBODY:
         snprintf(text, sizeof text,
                  "a worker computed wrong bits in %s (%s), and it is not known which one: the task "
@@ -228,11 +231,40 @@ static enum verify_way settle(struct onward *ow, const struct verdict *verdict, 
     }
 }
 
+/* All newcomers have run the same setup, so all of them leave. */
+static enum verify_way settle_proof(struct onward *ow, const struct verdict *verdict,
+                                    bool is_newcomer, const char *steps, const char *item)
+{
+    char text[TEXT_BYTES];
+    const struct verify_proof *proof = &ow->verify->proof;
+    if (verdict->kind != VERDICT_SETUP) {
+        snprintf(text, sizeof text,
+                 "%s: %s has other bits each time, so it cannot be checked that all workers "
+                 "compute alike",
+                 steps, item);
+        return go_on(ow, text);
+    }
+    if (!proof->has_reference) {
+        snprintf(text, sizeof text,
+                 "%s: %s has other bits on another worker: expected a setup that gives all workers "
+                 "the same data, whatever their ranks (--verify off ends this check)",
+                 steps, item);
+        return give_up(ow, text);
+    }
+    snprintf(text, sizeof text,
+             "a spawned worker computed other bits in %s (%s): it is removed, and no other is "
+             "spawned. Look for a setup that uses the clock, the process ID, the host or a changed "
+             "file",
+             steps, item);
+    ow->verify->wrong.is_newcomer = true;
+    return accuse(ow, proof->member, is_newcomer, text);
+}
+
 /* Rolls back to the verified state and returns to the usual lineup. Fails as verify_go_back. */
 static bool leave_trial(struct onward *ow)
 {
     struct verify *verify = ow->verify;
-    if (ow->complete_step > verify->reached_step)
+    if (ow->complete_step > verify->reached_step && !verify->trial.core.is_proof)
         verify->reached_step = ow->complete_step;
     bool is_back = verify_go_back(ow, 0);
     verify_drop_shards(ow);
@@ -248,8 +280,13 @@ enum verify_way verify_settle(struct onward *ow, const struct verdict *verdict, 
     name_steps(ow, step, steps, sizeof steps);
     if (transport_loss_seen(ow->transport))
         return VERIFY_WAIT;
+    bool is_proof = ow->verify->trial.core.is_proof, is_newcomer = verify_needs_proof(ow);
+    if (is_proof && verdict->kind != VERDICT_SETUP)
+        verify_end_proof(ow);
     if (!leave_trial(ow))
         return verify_fail(ow);
+    if (is_proof)
+        return settle_proof(ow, verdict, is_newcomer, steps, item);
     if (verdict->is_lasting && ow->verify->has_several_kinds)
         return blame_processors(ow, steps, item);
     return settle(ow, verdict, steps, item);
@@ -291,5 +328,6 @@ void verify_report(const struct onward *ow, struct change_report *report)
     if (!verify || verify->wrong.member == 0)
         return;
     report->wrong_member = verify->wrong.member;
+    report->is_newcomer_wrong = verify->wrong.is_newcomer;
     memcpy(report->warning, verify->wrong.text, sizeof report->warning);
 }

@@ -57,11 +57,21 @@ struct verify_wrong {
     uint32_t count;           /* workers removed within an hour of each other */
     int64_t until_ns;         /* when that hour ends */
     uint32_t member;          /* the member found wrong in this epoch; 0: none */
+    bool is_newcomer;         /* That member has failed its proof, and its host is not to blame. */
     int64_t wait_until_ns;    /* when the wait for that member's death ends */
     char text[WARNING_BYTES]; /* the finding, for the event log */
 };
 
+struct verify_proof {
+    bool is_done;       /* This worker has been through a proof. */
+    bool is_impossible; /* The program cannot repeat a step at other ranks. */
+    bool is_due;        /* All workers know that the next step is a proof. */
+    bool has_reference; /* Some worker needs no proof. */
+    uint32_t member;    /* one of the workers that need it */
+};
+
 struct verify {
+    struct verify_proof proof;
     int64_t every; /* the interval setting, see rhythm.h */
     struct verify_copy copy;
     struct verify_log log;
@@ -90,6 +100,8 @@ struct verify {
 
 /* verify.c */
 bool verify_is_on(const struct onward *ow);
+bool verify_needs_proof(const struct onward *ow);
+void verify_end_proof(struct onward *ow);
 /* Continues from the verified state in the usual lineup. */
 void verify_go_on(struct onward *ow);
 /* Forces an epoch change, because this worker cannot continue the trial. */

@@ -127,7 +127,8 @@ uint64_t verify_sum_of_state(const struct onward *ow)
 {
     const struct verify *verify = ow->verify;
     uint64_t arrays[ONWARD_MAX_ARRAYS];
-    if (!verify_is_on(ow) || verify->is_by_processor || shards_any(ow))
+    if (!verify_is_on(ow) || verify->is_by_processor || shards_any(ow) ||
+        verify->every == RHYTHM_OFF)
         return 0;
     bool is_known = verify->copy.step == ow->complete_step && verify->copy.epoch == ow->role.epoch;
     return (uint64_t)(is_known ? verify->copy.sum : verify_state_sum(ow, arrays));

@@ -42,6 +42,7 @@ void verify_trial_double(struct onward *ow)
     struct verify_trial *trial = &ow->verify->trial;
     uint32_t sums = MAX_CONTRIBUTIONS / ow->options.subtask_count;
     trial->core.is_doubled = true;
+    trial->core.is_proof = ow->verify->proof.is_due;
     trial->core.round++;
     trial->core.sum_count = sums < 1 ? 1 : sums < MAX_SUMS ? sums : MAX_SUMS;
     trial->core.is_of_shards = shards_any(ow);
@@ -102,7 +103,7 @@ enum verify_way verify_trial_repeat(struct onward *ow)
     if (use_lineup(ow, &lineup, rank) != ONWARD_OK)
         return verify_fail(ow);
     fault_at_phase(ow, INJECT_PHASE_REPEAT);
-    if (ow->complete_step > verify->reached_step)
+    if (ow->complete_step > verify->reached_step && !trial->core.is_proof)
         verify->reached_step = ow->complete_step;
     if (rank >= 0 && !verify_go_back(ow, lineup.turn))
         return verify_fail(ow);

@@ -7,6 +7,7 @@
 
 #include "base/say.h"
 #include "mpi/program_calls.h"
+#include "mpi/setup_record.h"
 #include "runtime/member/watchdog.h"
 #include "runtime/state/refusals.h"
 #include "runtime/state/shards.h"
@@ -112,13 +113,20 @@ void step_errors_begin(struct onward *ow, const struct onward_role *role)
 {
     if (ow->kept || ow->options.service)
         return;
-    if (ow->worker->errors.longest_ns == 0 && role->rank == 0 && program_has_dealt_over_world())
+    ow->worker->errors.begin_ns = clock_ns();
+    program_begin_step(role->comm, transport_spans_world(ow->transport));
+}
+
+/* A step that names its subtasks in a sum, or has shards, is computed twice instead (verify.h). */
+static void warn_of_shares(struct onward *ow)
+{
+    bool is_checked = ow->verify && (ow->worker->sums.ended > 0 || shards_any(ow));
+    if (ow->role.rank == 0 && ow->role.epoch == 1 && ow->in_step && onward_ok(ow) &&
+        setup_may_depend_on_rank() && !is_checked)
         worker_warn(
             ow, "the setup has used the size of MPI_COMM_WORLD, which counts the controller. Data "
                 "that is shared out by it lacks the controller's share: choose a worker's data in "
                 "the step, by role.first and role.count");
-    ow->worker->errors.begin_ns = clock_ns();
-    program_begin_step(role->comm, transport_spans_world(ow->transport));
 }
 
 void step_errors_end(struct onward *ow)
@@ -127,6 +135,8 @@ void step_errors_end(struct onward *ow)
     if (errors->begin_ns == 0)
         return;
     program_end_step();
+    if (errors->longest_ns == 0)
+        warn_of_shares(ow);
     note_length(errors);
     if (errors->is_armed)
         watchdog_disarm(ow->marks.watchdog);

@@ -16,6 +16,7 @@
 #include "base/match.h"
 #include "base/private_mode.h"
 #include "store/rundir/lease.h"
+#include "store/rundir/rundir_completion.h"
 #include "store/rundir/rundir_internal.h"
 
 /* A claim waits half a second for an owner that may be about to be refused. It waits a tenth of a
@@ -331,6 +332,7 @@ int rundir_claim(struct rundir *rundir, int64_t *incarnation, struct error *erro
     if (code == ONWARD_OK) {
         sign_lock(rundir, next);
         rundir->incarnation = *incarnation = next;
+        rundir_drop_unfinished(rundir);
     } else if (!had_lock) {
         rundir_let_go(rundir);
     }

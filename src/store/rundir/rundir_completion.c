@@ -52,6 +52,12 @@ int rundir_end_program(struct rundir *rundir, bool has_succeeded, struct error *
     return code == ONWARD_OK ? remove_record(rundir, unfinished_name, error) : code;
 }
 
+void rundir_drop_unfinished(struct rundir *rundir)
+{
+    if (is_program_awaited(rundir))
+        rundir_end_program(rundir, false, NULL); /* After a failure it still does not count. */
+}
+
 int rundir_write_completion(struct rundir *rundir, const struct run_completion *completion,
                             struct error *error)
 {
@@ -96,9 +102,9 @@ int rundir_read_completion(const struct rundir *rundir, struct run_completion *c
 
 int rundir_write_rewind(struct rundir *rundir, int64_t incarnation, struct error *error)
 {
-    int code = rundir_write_json(rundir, "rewound.json",
-                                 json_pack("{s:I}", "incarnation", (json_int_t)incarnation), NULL,
-                                 error);
+    int code =
+        rundir_write_json(rundir, "rewound.json",
+                          json_pack("{s:I}", "incarnation", (json_int_t)incarnation), NULL, error);
     return code == ONWARD_OK ? remove_record(rundir, "complete.json", error) : code;
 }
 

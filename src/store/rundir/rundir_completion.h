@@ -20,6 +20,8 @@ int rundir_read_completion(const struct rundir *rundir, struct run_completion *c
  * removes the record if the program has not succeeded. */
 int rundir_await_program(struct rundir *rundir, struct error *error);
 int rundir_end_program(struct rundir *rundir, bool has_succeeded, struct error *error);
+/* Removes a record that has never counted. A new incarnation does that. */
+void rundir_drop_unfinished(struct rundir *rundir);
 
 /* Makes the task incomplete, and records in rewound.json that it goes back to an older checkpoint.
  * Copies on the hosts from before `incarnation` then no longer count. */

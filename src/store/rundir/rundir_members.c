@@ -53,15 +53,15 @@ static int decode_member(json_t *root, struct run_member *member, json_error_t *
                        "rank", &rank, "role", &role, "controller", &is_controller, "host", &host,
                        "pid", &pid, "epoch", &epoch) != 0)
         return -1;
-    *member =
-        (struct run_member){.member = (uint32_t)number,
-                            .rank = rank,
-                            .is_controller = is_controller,
-                            .pid = pid,
-                            .relay_pid = json_integer_value(json_object_get(root, "relay_pid")),
-                            .epoch = epoch,
-                            .has_mpi_rank = json_object_get(root, "mpi_rank") != NULL,
-                            .mpi_rank = (int32_t)json_integer_value(json_object_get(root, "mpi_rank"))};
+    *member = (struct run_member){
+        .member = (uint32_t)number,
+        .rank = rank,
+        .is_controller = is_controller,
+        .pid = pid,
+        .relay_pid = json_integer_value(json_object_get(root, "relay_pid")),
+        .epoch = epoch,
+        .has_mpi_rank = json_object_get(root, "mpi_rank") != NULL,
+        .mpi_rank = (int32_t)json_integer_value(json_object_get(root, "mpi_rank"))};
     snprintf(member->role, sizeof member->role, "%s", role);
     snprintf(member->host, sizeof member->host, "%s", host);
     return 0;

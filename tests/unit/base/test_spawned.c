@@ -1,7 +1,8 @@
 /* test_spawned.c - a spawned process gets the spawner's environment, but for what MPI set for that
- * one alone; and the library, which reads it again, only its own settings. */
+ * one alone; and the library, which reads it from a file, only its own settings. */
 #include <check.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/spawned.h"
@@ -10,22 +11,21 @@
 START_TEST(hands_down)
 {
     char path[] = "/tmp/onward-spawned.XXXXXX";
-    struct error error;
     close(mkstemp(path));
-    setenv("ONWARD_TASK", "spawner", 1);
+    setenv("ONWARD_TASK", "two\nlines \xff", 1);
     setenv("OTHER", "spawner", 1);
     setenv("PMIX_RANK", "7", 1);
-    ck_assert_int_eq(spawned_write(path, 0, "the/key", &error), ONWARD_OK);
+    char *environment = spawned_encode_environment(0, "the/key");
+    ck_assert_ptr_nonnull(strstr(environment, "4f544845523d737061776e657200")); /* OTHER= */
+    ck_assert_ptr_null(strstr(environment, "504d49585f52414e4b3d"));            /* PMIX_RANK= */
+    ck_assert_int_eq(spawned_write(path, environment, NULL), ONWARD_OK);
+    free(environment);
     setenv(SPAWNED_VARIABLE, path, 1);
     setenv("ONWARD_TASK", "own", 1);
     setenv("OTHER", "own", 1);
-    setenv("PMIX_RANK", "0", 1);
-    ck_assert(spawned_take_environment("ONWARD_"));
-    ck_assert_str_eq(getenv("ONWARD_TASK"), "spawner");
+    spawned_read_settings();
+    ck_assert_str_eq(getenv("ONWARD_TASK"), "two\nlines \xff");
     ck_assert_str_eq(getenv("OTHER"), "own");
-    ck_assert(spawned_take_environment(""));
-    ck_assert_str_eq(getenv("OTHER"), "spawner");
-    ck_assert_str_eq(getenv("PMIX_RANK"), "0");
     ck_assert_str_eq(getenv(SPAWNED_END_VARIABLE), "the/key");
     unlink(path);
 }
@@ -34,18 +34,12 @@ END_TEST
 /* This process stands in for the daemon, since /proc shows the environment that it began with. */
 START_TEST(leaves_out_what_the_daemon_has)
 {
-    char path[] = "/tmp/onward-spawned.XXXXXX";
-    close(mkstemp(path));
     ck_assert_ptr_nonnull(getenv("PATH"));
-    setenv("OF_A_WRAPPER", "spawner", 1);
-    ck_assert_int_eq(spawned_write(path, getpid(), "the/key", NULL), ONWARD_OK);
-    setenv(SPAWNED_VARIABLE, path, 1);
-    setenv("PATH", "of/another/host", 1);
-    unsetenv("OF_A_WRAPPER");
-    ck_assert(spawned_take_environment(""));
-    ck_assert_str_eq(getenv("PATH"), "of/another/host");
-    ck_assert_str_eq(getenv("OF_A_WRAPPER"), "spawner");
-    unlink(path);
+    setenv("WRAP", "1", 1);
+    char *environment = spawned_encode_environment(getpid(), "the/key");
+    ck_assert_ptr_nonnull(strstr(environment, "575241503d3100")); /* WRAP=1 */
+    ck_assert_ptr_null(strstr(environment, "00504154483d"));      /* PATH= */
+    free(environment);
 }
 END_TEST
 
