@@ -7,6 +7,7 @@
 #include "base/job_step.h"
 #include "base/message.h"
 #include "base/resident.h"
+#include "base/say.h"
 #include "base/slurm_step.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/deferred_signals.h"
@@ -242,6 +243,21 @@ static void load_hdf5_early(const struct onward *ow)
         (void)checkpoint_may_thread(); /* any call of HDF5 loads it */
 }
 
+/* Only a task on several hosts can lose one. The refusal ends the task before its first step. */
+static void guard_mpirun(struct onward *ow)
+{
+    const char *here = getenv("OMPI_COMM_WORLD_LOCAL_SIZE"), *all = getenv("OMPI_COMM_WORLD_SIZE");
+    if (mpirun_status_guard() || !transport_has_fault_tolerance(ow->transport) || !here || !all ||
+        !strcmp(here, all))
+        return;
+    error_set(&ow->error, ONWARD_ERR_INPUT,
+              "this mpirun would end with status 0 if a host is lost, and onward cannot prevent "
+              "that on host %s: expected `onward mpirun', with the same arguments",
+              ow->host);
+    say("%s", ow->error.text);
+    refusals_note(ow, REFUSED_ARRAY, "", ONWARD_ERR_INPUT);
+}
+
 int onward_open_sized(MPI_Comm base, const struct onward_options *options, size_t size,
                       struct onward **result)
 {
@@ -268,7 +284,7 @@ int onward_open_sized(MPI_Comm base, const struct onward_options *options, size_
         return code;
     }
     if (!getenv("ONWARD_INCARNATION")) {
-        mpirun_status_guard();
+        guard_mpirun(ow);
         deferred_signals_catch_stop();
     }
     leave_watch_finalize(ow);

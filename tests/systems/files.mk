@@ -3,7 +3,7 @@ systems = bookworm trixie testing
 check-systems:
 	@for suite in $(systems); do $(srcdir)/tests/systems/check $(srcdir) $$suite || exit 1; done
 	@case " $(systems) " in *" bookworm "*) $(srcdir)/tests/systems/check $(srcdir) bookworm --system-mpi ;; esac
-EXTRA_DIST += tests/systems/check tests/systems/inside
+EXTRA_DIST += tests/systems/check tests/systems/debian13.check tests/systems/inside
 
 # Compiles for aarch64, and runs the unit tests under emulation.
 check-aarch64:

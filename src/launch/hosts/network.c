@@ -67,17 +67,7 @@ static struct transports ask_transports(const char *mpirun)
 const char *network_choose_transports(const char *mpirun)
 {
     struct transports allowed = ask_transports(mpirun);
-    if (allowed.has_self && allowed.has_tcp)
-        return NULL;
-    return allowed.has_uct ? "self,sm,tcp,uct" : "self,sm,tcp";
-}
-
-/* Whether recovery in place uses one of these devices. The Open MPI of this mpirun needs the
- * component uct for that, which by default takes only the devices mlx4_0 and mlx5_0. */
-static bool network_survives(const char *devices, const char *mpirun)
-{
-    return (strstr(devices, "mlx5_0") || strstr(devices, "mlx4_0")) &&
-           ask_transports(mpirun).has_uct;
+    return allowed.has_self && allowed.has_tcp && !allowed.has_uct ? NULL : "self,sm,tcp";
 }
 
 const char *network_text(const char *devices, const struct command_settings *command, bool restarts)
@@ -86,9 +76,6 @@ const char *network_text(const char *devices, const struct command_settings *com
         return "TCP";
     if (command->dialect && command->dialect->is_of_wheel)
         return "TCP, because the wheel's Open MPI has no drivers for the fast network";
-    if (restarts)
-        return "the fast network that MPI chooses";
-    return network_survives(devices, command->mpirun)
-               ? "InfiniBand"
-               : "TCP, not the fast network (see --recovery)";
+    return restarts ? "the fast network that MPI chooses"
+                    : "TCP, not the fast network (see --recovery)";
 }

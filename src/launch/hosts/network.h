@@ -12,7 +12,8 @@
 void network_find(const char *root, char *devices, size_t devices_bytes);
 
 /* Recovery in place needs the pml ob1. A site that uses UCX may have turned off the transports of
- * ob1, so that it reaches no peer. Returns a value for Open MPI's parameter btl then, or NULL. */
+ * ob1, so that it reaches no peer. Its transport uct aborts a process whose peer is lost. In both
+ * cases this returns a value for Open MPI's parameter btl, and otherwise NULL. */
 const char *network_choose_transports(const char *mpirun);
 
 /* Returns the words that complete "messages go over". If restarts is set, MPI chooses the network

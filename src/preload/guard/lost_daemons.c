@@ -1,4 +1,6 @@
-/* lost_daemons.c - see lost_daemons.h. PRRTE serves an open connection by read and writev alone. */
+/* lost_daemons.c - see lost_daemons.h. PRRTE reads an open connection by read. It writes by writev,
+ * or from version 5 on by sendmsg. Any other call fails on the stand-in, so mpirun notices the
+ * loss, and the launcher restarts it. */
 #undef _FORTIFY_SOURCE /* It would define read. */
 #include "preload/guard/lost_daemons.h"
 
@@ -22,7 +24,7 @@ enum { MOST_DESCRIPTORS = 65536 };
 
 struct connection {
     _Atomic uint64_t cookie; /* tells the socket from a later one with its number; 0: none */
-    bool is_hidden;          /* mpirun never closes the stand-in, since that never fails. */
+    _Atomic bool is_hidden;
     char address[INET6_ADDRSTRLEN];
 };
 
@@ -117,12 +119,9 @@ __attribute__((visibility("default"))) ssize_t read(int fd, void *bytes, size_t 
     return size > 0 ? hide(fd, got) : got;
 }
 
-__attribute__((visibility("default"))) ssize_t writev(int fd, const struct iovec *parts, int count)
+/* Returns the result of a write. The stand-in takes all bytes. */
+static ssize_t hide_write(int fd, ssize_t put, const struct iovec *parts, size_t count)
 {
-    static ssize_t (*_Atomic next)(int, const struct iovec *, int);
-    if (!next)
-        next = (ssize_t(*)(int, const struct iovec *, int))(uintptr_t)dlsym(RTLD_NEXT, "writev");
-    ssize_t put = is_hidden(fd) ? 0 : next(fd, parts, count);
     if (put < 0)
         hide(fd, put);
     if (!is_hidden(fd))
@@ -130,4 +129,33 @@ __attribute__((visibility("default"))) ssize_t writev(int fd, const struct iovec
     for (put = 0; count > 0; count--)
         put += (ssize_t)parts[count - 1].iov_len;
     return put;
+}
+
+__attribute__((visibility("default"))) ssize_t writev(int fd, const struct iovec *parts, int count)
+{
+    static ssize_t (*_Atomic next)(int, const struct iovec *, int);
+    if (!next)
+        next = (ssize_t(*)(int, const struct iovec *, int))(uintptr_t)dlsym(RTLD_NEXT, "writev");
+    return hide_write(fd, is_hidden(fd) ? 0 : next(fd, parts, count), parts, (size_t)count);
+}
+
+__attribute__((visibility("default"))) ssize_t sendmsg(int fd, const struct msghdr *message,
+                                                       int flags)
+{
+    static ssize_t (*_Atomic next)(int, const struct msghdr *, int);
+    if (!next)
+        next = (ssize_t(*)(int, const struct msghdr *, int))(uintptr_t)dlsym(RTLD_NEXT, "sendmsg");
+    return hide_write(fd, is_hidden(fd) ? 0 : next(fd, message, flags), message->msg_iov,
+                      message->msg_iovlen);
+}
+
+/* The next file may get the stand-in's number. */
+__attribute__((visibility("default"))) int close(int fd)
+{
+    static int (*_Atomic next)(int);
+    if (!next)
+        next = (int (*)(int))(uintptr_t)dlsym(RTLD_NEXT, "close");
+    if (is_hidden(fd))
+        find(fd)->is_hidden = false;
+    return next(fd);
 }

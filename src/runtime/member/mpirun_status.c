@@ -32,7 +32,8 @@ static struct {
 } guard;
 static atomic_int request = -1; /* the descriptor of `watched`, which carries the request */
 
-/* Returns 0 below a daemon. A shell may stand between a rank and mpirun. */
+/* Returns 0 below a daemon, and -1 if neither is found. A shell may stand between a rank and
+ * mpirun. */
 static pid_t find_mpirun(void)
 {
     struct process process = {.parent = getppid()};
@@ -40,9 +41,9 @@ static pid_t find_mpirun(void)
         if (process_is_called(process.pid, "prterun"))
             return process.pid;
         if (process_is_called(process.pid, "prted") || process_is_called(process.pid, "prte"))
-            break;
+            return 0;
     }
-    return 0;
+    return -1;
 }
 
 static void remove_shared_memory(void)
@@ -96,14 +97,25 @@ static bool request_kill(pid_t mpirun)
            fcntl(request, F_NOTIFY, DN_DELETE) == 0 && fcntl(request, F_SETOWN, mpirun) == 0;
 }
 
-void mpirun_status_guard(void)
+/* Returns mpirun's session folder, or NULL. Its name differs between releases. PMIx names the
+ * system's folder too, and an mpirun that used that one would not remove it. */
+static const char *find_session(void)
 {
-    char mark[32];
-    const char *session = getenv("PMIX_SERVER_TMPDIR");
+    struct stat own, shared;
+    const char *session = getenv("PMIX_SERVER_TMPDIR"), *system = getenv("PMIX_SYSTEM_TMPDIR");
+    return session && system && stat(session, &own) == 0 && stat(system, &shared) == 0 &&
+                   own.st_uid == geteuid() && !(own.st_mode & S_IWOTH) &&
+                   (own.st_ino != shared.st_ino || own.st_dev != shared.st_dev)
+               ? session
+               : NULL;
+}
+
+bool mpirun_status_guard(void)
+{
+    const char *session = find_session();
     pid_t mpirun = find_mpirun();
-    snprintf(mark, sizeof mark, ".%ld.", (long)mpirun); /* as in /tmp/prterun.HOST.PID.UID */
-    if (mpirun == 0 || !session || !strrchr(session, '/') || !strstr(strrchr(session, '/'), mark))
-        return;
+    if (mpirun <= 0 || !session)
+        return mpirun == 0;
     snprintf(guard.session, sizeof guard.session, "%s", session);
     snprintf(guard.watched, sizeof guard.watched, "%s/onward", guard.session);
     snprintf(guard.folder, sizeof guard.folder, "%s/unfinished", guard.watched);
@@ -118,10 +130,11 @@ void mpirun_status_guard(void)
     if (guard.fifo >= 0 && request_kill(mpirun) &&
         background_begin(&guard.cleaner, BACKGROUND_NORMAL, clean_up, NULL, NULL) == ONWARD_OK) {
         guard.member = getpid();
-        return;
+        return true;
     }
     remove_file();
     close_descriptors();
+    return false;
 }
 
 const char *mpirun_status_folder(pid_t *mpirun)

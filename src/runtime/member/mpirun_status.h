@@ -8,13 +8,15 @@
 #ifndef RUNTIME_MEMBER_MPIRUN_STATUS_H
 #define RUNTIME_MEMBER_MPIRUN_STATUS_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 /* A file in the folder stays so young, that no cleaner of /tmp takes it. */
 enum { MPIRUN_STATUS_RENEW_EVERY_MS = 3600 * 1000 };
 
-/* Does nothing on another host than mpirun's, or if the kernel lacks the feature. */
-void mpirun_status_guard(void);
+/* Does nothing below a daemon. Returns false if this member runs below mpirun or an unknown parent,
+ * and cannot make the request. */
+bool mpirun_status_guard(void);
 /* Returns the folder, which mpirun empties before it is killed. Returns NULL if nothing is guarded,
  * and after the last two functions. */
 const char *mpirun_status_folder(pid_t *mpirun);

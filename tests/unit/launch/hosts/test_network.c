@@ -12,16 +12,16 @@ static const char slow[] = "TCP, not the fast network (see --recovery)";
 static const struct {
     const char *device, *component, *selection, *in_place, *devices, *transports;
 } hosts[] = {
-    {"", "uct", "", "TCP", "", NULL},
-    {"infiniband/mlx5_0", "uct", "", "InfiniBand", "mlx5_0", NULL},
+    {"", "tcp", "", "TCP", "", NULL},
+    {"", "uct", "", "TCP", "", "self,sm,tcp"},
+    {"infiniband/mlx5_0", "uct", "", slow, "mlx5_0", "self,sm,tcp"},
     {"infiniband/mlx5_0", "tcp", "", slow, "mlx5_0", NULL},
     {"infiniband/mlx5_0", "uct", "^uct,openib,ofi", slow, "mlx5_0", NULL},
     {"infiniband/mlx5_0", "uct", "self", slow, "mlx5_0", "self,sm,tcp"},
-    {"infiniband/mlx5_0", "uct", "^sm,tcp", "InfiniBand", "mlx5_0", "self,sm,tcp,uct"},
+    {"infiniband/mlx5_0", "uct", "^sm,tcp", slow, "mlx5_0", "self,sm,tcp"},
     {"infiniband/mlx5_0", "uct", "tcp,self", slow, "mlx5_0", NULL},
-    {"infiniband/mlx5_bond_0", "uct", "", slow, "mlx5_bond_0", NULL},
-    {"infiniband/hfi1_0", "uct", "", slow, "hfi1_0", NULL},
-    {"cxi/cxi0", "uct", "", slow, "cxi0", NULL},
+    {"infiniband/hfi1_0", "tcp", "", slow, "hfi1_0", NULL},
+    {"cxi/cxi0", "tcp", "", slow, "cxi0", NULL},
 };
 
 static void write_ompi_info(const char *directory, const char *component, const char *selection)
