@@ -268,7 +268,7 @@ power_plain_LDADD = $(MPI_LIBS)
 power_plain_SOURCES = examples/power_plain.c examples/power.h
 
 check_PROGRAMS = trial astray heat journal kept orbits paced parts placed placed_elastic power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
-check_PROGRAMS += gathers habits heavy particles troubled troubled_block worldly writers
+check_PROGRAMS += gathers habits heavy particles setups troubled troubled_block worldly writers
 # `make check' alone runs the tests that need no mpirun. tests/suites.py hands it the scenarios, by tests/suites.txt.
 TESTS = $(sim_tests) $(replay_tests) $(script_tests)
 if HAVE_SCALAPACK

@@ -7,7 +7,8 @@
 . "${srcdir:-.}/tests/lab/lib.sh"
 slurm=$srcdir/tests/slurm/slurm
 export SLURM_LAB="$work/slurm"
-job_path=$builddir:/usr/local/bin:/usr/bin:/bin # onward is found as an installed one would be
+# onward is found as an installed one would be, and so is the mpirun of its build.
+job_path=$builddir:$(dirname "$(command -v mpirun)"):/usr/local/bin:/usr/bin:/bin
 
 # what Slurm says of the jobs, its own logs, and where the processes of Python wait
 note_more() {

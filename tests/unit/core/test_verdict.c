@@ -272,6 +272,41 @@ START_TEST(tells_the_program)
 }
 END_TEST
 
+/* Each pass has the states of two workers, and the contributions of their two subtasks. Worker 1 is
+ * the newcomer, which gives no contribution in the third pass. */
+static const struct {
+    uint64_t sums[3][4];
+    uint32_t pass_count;
+    uint8_t kind;
+} proofs[] = {
+    {{{9, 9, 1, 2}, {9, 9, 1, 2}}, 2, VERDICT_AGREED},
+    {{{9, 9, 1, 3}, {8, 8, 4, 2}, {9, 9, 1, 0}}, 3, VERDICT_SETUP},   /* other constants */
+    {{{9, 9, 1, 3}, {8, 8, 4, 2}, {7, 7, 1, 0}}, 3, VERDICT_SETUP},   /* and others each time */
+    {{{9, 8, 1, 2}, {9, 8, 1, 2}, {9, 8, 1, 0}}, 3, VERDICT_SETUP},   /* another update */
+    {{{9, 9, 0, 0}, {8, 8, 0, 0}, {9, 9, 0, 0}}, 3, VERDICT_SETUP},   /* the program's own sum */
+    {{{9, 9, 1, 2}, {8, 8, 3, 4}, {7, 7, 5, 0}}, 3, VERDICT_PROGRAM}, /* it never repeats */
+    {{{9, 9, 0, 0}, {8, 8, 0, 0}, {7, 7, 0, 0}}, 3, VERDICT_PROGRAM}};
+
+START_TEST(judges_a_proof)
+{
+    struct verdict_opinion opinions[2 * VERDICT_MAX_PASSES];
+    struct verdict_trial trial = {.size = 2,
+                                  .min_workers = 1,
+                                  .subtask_count = 2,
+                                  .is_doubled = true,
+                                  .is_proof = true,
+                                  .sum_count = 1,
+                                  .opinions = opinions};
+    while (trial.pass_count < proofs[_i].pass_count) {
+        trial.sums[trial.pass_count] = proofs[_i].sums[trial.pass_count];
+        ck_assert_uint_eq(verdict_plan(&trial, trial.pass_count++).left_out, VERDICT_NONE);
+        ck_assert_int_eq(verdict_judge(&trial).kind, trial.pass_count < proofs[_i].pass_count
+                                                         ? VERDICT_AGAIN
+                                                         : proofs[_i].kind);
+    }
+}
+END_TEST
+
 START_TEST(reads_a_rhythm)
 {
     int64_t every = 5;
@@ -355,6 +390,7 @@ int main(void)
     tcase_add_test(tests, finds_who_is_always_wrong);
     tcase_add_loop_test(tests, tells_the_program, 0, (int)(sizeof programs / sizeof *programs));
     tcase_add_loop_test(tests, finds_wrong_bits_in_shards, 2, MOST_WORKERS + 1);
+    tcase_add_loop_test(tests, judges_a_proof, 0, sizeof proofs / sizeof *proofs);
     tcase_add_test(tests, reads_a_rhythm);
     tcase_add_test(tests, keeps_a_rhythm);
     suite_add_tcase(suite, tests);

@@ -305,6 +305,17 @@ START_TEST(mpirun_gets_settle_s_to_exit_unless_members_still_write)
 }
 END_TEST
 
+/* The program works for 100 s after the last step. It then stays idle. */
+START_TEST(a_program_runs_to_its_end_unless_it_hangs)
+{
+    policy.end_idle_s = 50;
+    run_with(4);
+    report((struct task_progress){.program_runs = true, .moved_s = now_s + 100});
+    end_with(OUTCOME_COMPLETE);
+    assert_after(DO_KILL_MPIRUN, 150);
+}
+END_TEST
+
 static const struct {
     bool has_lineup, is_taken;
     double job_end_s, kill_s;
@@ -489,6 +500,7 @@ int main(void)
     tcase_add_test(tests, a_sweep_lasts_while_a_keeper_waits_for_dying_processes);
     tcase_add_loop_test(tests, a_complete_task_beats_an_error_and_an_interrupt, 0, 2);
     tcase_add_loop_test(tests, mpirun_gets_settle_s_to_exit_unless_members_still_write, 0, 2);
+    tcase_add_test(tests, a_program_runs_to_its_end_unless_it_hangs);
     tcase_add_loop_test(tests, a_stop_is_enforced_in_time, 0, sizeof stops / sizeof *stops);
     tcase_add_test(tests, a_stopping_task_restarts_once);
     tcase_add_test(tests, a_claim_waits_disk_s_for_room);
