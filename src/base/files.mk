@@ -14,6 +14,7 @@ libbase_la_SOURCES = \
 	src/base/clock.h \
 	src/base/digests.h \
 	src/base/descriptors.h \
+	src/base/element.h \
 	src/base/error.c \
 	src/base/error.h \
 	src/base/grow.h \

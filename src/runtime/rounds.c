@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/element.h"
 #include "base/message.h"
 #include "runtime/controller/epoch.h"
 #include "runtime/member/marks.h"
@@ -159,10 +160,9 @@ static int find_total(struct onward *ow, enum onward_type type, size_t length, b
     int code = check_kept(ow, "onward_total");
     if (code != ONWARD_OK)
         return code;
-    if ((type != ONWARD_FLOAT && type != ONWARD_DOUBLE) || length > SIZE_MAX / 16 || !role ||
-        !total)
+    if (element_reals(type) == 0 || length > SIZE_MAX / 2 / ELEMENT_MOST_BYTES || !role || !total)
         return error_set(&ow->error, ONWARD_ERR_ARGUMENT,
-                         "onward_total: expected ONWARD_FLOAT or ONWARD_DOUBLE, and no NULL");
+                         "onward_total: expected a floating-point type, and no NULL");
     size_t bytes = length * handle_type_bytes(type);
     void *result = kept->find_total(kept->total_context, bytes);
     if (!result)

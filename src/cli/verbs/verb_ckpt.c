@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/element.h"
 #include "base/say.h"
 #include "cli/base/json_output.h"
 #include "cli/base/options.h"
@@ -12,7 +13,6 @@
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "store/checkpoint/checkpoint.h"
-#include "store/io/h5.h"
 
 enum { KEY_STEP = 256, KEY_MODEL, MAX_STEPS = 10000 };
 
@@ -176,7 +176,7 @@ int ckpt_choose_step(const struct ckpt_input *input, const char *run, int64_t *s
 
 static void print_array(const struct checkpoint_array *array)
 {
-    printf("%-32s %-8s [", array->name, h5_type_name(array->type));
+    printf("%-32s %-10s [", array->name, element_of(array->type)->name);
     for (int i = 0; i < array->ndims; i++)
         printf("%s%llu", i ? ", " : "", (unsigned long long)array->dims[i]);
     puts("]");
@@ -187,7 +187,7 @@ static json_t *array_json(const struct checkpoint_array *array)
     json_t *shape = json_array();
     for (int i = 0; i < array->ndims; i++)
         json_array_append_new(shape, json_integer((json_int_t)array->dims[i]));
-    return json_pack("{s:s, s:s, s:o}", "name", array->name, "type", h5_type_name(array->type),
+    return json_pack("{s:s, s:s, s:o}", "name", array->name, "type", element_of(array->type)->name,
                      "shape", shape);
 }
 

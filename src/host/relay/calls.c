@@ -168,8 +168,7 @@ static void take_sum_call(struct relay *relay, const struct wire_head *head)
     struct program *program = &relay->program;
     if (head->kind == WIRE_SUM_BEGIN) {
         program->sum_code = onward_sum_begin(relay->ow, (enum onward_type)head->a, (size_t)head->b);
-        program->sum_bytes =
-            (size_t)head->b * (head->a == ONWARD_DOUBLE ? sizeof(double) : sizeof(float));
+        program->sum_bytes = (size_t)head->b * handle_type_bytes((int)head->a);
         return;
     }
     void *values = head->b == 0 ? onward_sum_buffer(relay->ow)

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/element.h"
 #include "base/process.h"
 #include "base/resident.h"
 #include "runtime/member/marks.h"
@@ -134,7 +135,7 @@ static void flip_state(struct onward *ow)
     if (!bytes)
         return;
     size_t width = handle_type_bytes(largest->type), at = bytes_of(largest) / width / 2 * width;
-    bool is_real = largest->type == ONWARD_FLOAT || largest->type == ONWARD_DOUBLE;
+    bool is_real = element_reals(largest->type) > 0;
     bytes[is_real ? at + width - 2 : at] ^= 4;
 }
 

@@ -5,20 +5,11 @@
 #include <dlfcn.h>
 #include <stdio.h>
 
+#include "base/element.h"
+
 uint64_t handle_type_bytes(int type)
 {
-    switch (type) {
-    case ONWARD_FLOAT:
-    case ONWARD_INT32:
-        return 4;
-    case ONWARD_DOUBLE:
-    case ONWARD_INT64:
-    case ONWARD_UINT64:
-        return 8;
-    case ONWARD_BYTE:
-        return 1;
-    }
-    return 0;
+    return element_of(type)->bytes;
 }
 
 struct checkpoint_id handle_checkpoint_id(const struct onward *ow, int64_t epoch, int64_t step)

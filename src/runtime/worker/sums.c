@@ -21,6 +21,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/element.h"
 #include "base/process.h"
 #include "mpi/sum_exchange.h"
 #include "mpi/yielding.h"
@@ -273,13 +274,17 @@ int sums_begin(struct onward *ow, enum onward_type type, size_t length, bool kee
                          "onward_sum_begin was called outside of a step");
     ow->worker->sums.refused[0] = '\0';
     ow->worker->sums.is_refused = true;
-    if (type != ONWARD_FLOAT && type != ONWARD_DOUBLE)
+    if (element_reals(type) == 0)
         return refuse(ow, ONWARD_ERR_ARGUMENT,
-                      "onward_sum_begin: type %d, expected ONWARD_FLOAT or ONWARD_DOUBLE",
+                      "onward_sum_begin: type %d, expected ONWARD_FLOAT, ONWARD_DOUBLE, "
+                      "ONWARD_FLOAT_COMPLEX or ONWARD_DOUBLE_COMPLEX",
                       (int)type);
+    /* A complex sum is a real sum of twice the length. sum_begin refuses SIZE_MAX. */
+    size_t reals = length <= SIZE_MAX / 2 ? length * element_reals(type) : SIZE_MAX;
+    bool is_double = element_of(type)->real_bytes == sizeof(double);
     int code = keeps ? ONWARD_OK
-                     : sum_begin(ow->worker->sums.sum, type == ONWARD_DOUBLE, length,
-                                 ow->options.subtask_count, ow->role.first, ow->role.count);
+                     : sum_begin(ow->worker->sums.sum, is_double, reals, ow->options.subtask_count,
+                                 ow->role.first, ow->role.count);
     if (code != ONWARD_OK)
         return refuse(ow, code, "onward_sum_begin of %zu elements: %s", length,
                       onward_error_message(code));
@@ -288,8 +293,8 @@ int sums_begin(struct onward *ow, enum onward_type type, size_t length, bool kee
                                                 .place = WAIT_SUM,
                                                 .sum = ow->worker->sums.ended,
                                                 .is_final = final_work_has_begun(ow),
-                                                .type = (uint32_t)type,
-                                                .length = length};
+                                                .type = is_double ? ONWARD_DOUBLE : ONWARD_FLOAT,
+                                                .length = reals};
     enter_subtask(ow, ow->role.first);
     stopwatch_set_sum(&ow->marks.stopwatch, true);
     return ONWARD_OK;

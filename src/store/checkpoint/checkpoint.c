@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "base/element.h"
 #include "base/nan.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_part.h"
@@ -89,7 +90,7 @@ void checkpoint_rows(uint64_t rows, uint32_t size, uint32_t rank, uint64_t *firs
 
 static void shape_text(char *text, size_t text_bytes, const struct checkpoint_array *array)
 {
-    size_t used = (size_t)snprintf(text, text_bytes, "%s", h5_type_name(array->type));
+    size_t used = (size_t)snprintf(text, text_bytes, "%s", element_of(array->type)->name);
     for (int i = 0; i < array->ndims && used < text_bytes; i++)
         used += (size_t)snprintf(text + used, text_bytes - used, "%s%" PRIu64, i ? " x " : " ",
                                  array->dims[i]);
@@ -287,11 +288,10 @@ int checkpoint_fill_shard(struct image *image, const struct checkpoint_id *id,
     return code;
 }
 
+/* The enum nan_format of a type of C is its size, and NAN_NONE is 0. */
 static int format_of(const struct checkpoint_array *array)
 {
-    return array->type == ONWARD_FLOAT    ? NAN_FLOAT32
-           : array->type == ONWARD_DOUBLE ? NAN_FLOAT64
-                                          : NAN_NONE;
+    return (int)element_of(array->type)->real_bytes;
 }
 
 uint64_t checkpoint_find_nan(const struct checkpoint_array *arrays, uint32_t array_count,

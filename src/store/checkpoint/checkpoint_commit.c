@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/element.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_part.h"
@@ -155,18 +156,19 @@ static int add_virtual(struct image *image, const struct checkpoint_commit *comm
         extents[i] = array->dims[i];
     H5_AUTO hid_t whole = H5Screate_simple(array->ndims, extents, NULL);
     H5_AUTO hid_t creation = H5Pcreate(H5P_DATASET_CREATE);
-    const uint64_t missing = UINT64_MAX;
+    H5_AUTO hid_t element = h5_create_type(array->type);
+    unsigned char missing[ELEMENT_MOST_BYTES];
+    memset(missing, 0xff, sizeof missing);
     struct mapping mapping = {commit, array, creation, whole, 0, 0};
-    if (whole < 0 || creation < 0 ||
-        H5Pset_fill_value(creation, h5_type(array->type), &missing) < 0 ||
+    if (whole < 0 || creation < 0 || element < 0 ||
+        H5Pset_fill_value(creation, element, missing) < 0 ||
         (array->sharded ? map_slabs(&mapping) : map_rows(&mapping)) != 0 ||
         H5Sselect_all(whole) < 0)
         return h5_fail(error, ONWARD_ERR_IO, "cannot map array %s", array->name);
     int code = check_cover(&mapping, error);
     if (code != ONWARD_OK)
         return code;
-    H5_AUTO hid_t dataset =
-        h5_create_dataset(image->file, array->name, h5_type(array->type), whole, creation);
+    H5_AUTO hid_t dataset = h5_create_dataset(image->file, array->name, element, whole, creation);
     if (dataset < 0)
         return h5_fail(error, ONWARD_ERR_IO, "cannot lay out array %s", array->name);
     return put_description(dataset, array, error);
@@ -256,12 +258,21 @@ static int put_slabs(hid_t file, const struct checkpoint_slab *slabs, uint32_t s
     return code;
 }
 
-static int put_id(hid_t file, const struct checkpoint_id *id, struct error *error)
+static int format_version(const struct checkpoint_commit *commit)
 {
+    for (uint32_t i = 0; i < commit->array_count; i++)
+        if (element_reals(commit->arrays[i].type) == 2)
+            return CHECKPOINT_COMPLEX_VERSION;
+    return CHECKPOINT_FORMAT_VERSION;
+}
+
+static int put_id(hid_t file, const struct checkpoint_commit *commit, struct error *error)
+{
+    const struct checkpoint_id *id = commit->id;
     const struct {
         const char *name;
         int64_t value;
-    } numbers[] = {{"format_version", CHECKPOINT_FORMAT_VERSION},
+    } numbers[] = {{"format_version", format_version(commit)},
                    {"step", id->step},
                    {"epoch", id->epoch},
                    {"incarnation", id->incarnation}};
@@ -333,7 +344,7 @@ static int check_slabs(const struct checkpoint_commit *commit, struct error *err
 static int fill_master(struct image *image, const struct checkpoint_commit *commit,
                        struct error *error)
 {
-    int code = put_id(image->file, commit->id, error);
+    int code = put_id(image->file, commit, error);
     if (code == ONWARD_OK)
         code = put_shards(image->file, commit->shards, commit->shard_count, error);
     if (code == ONWARD_OK)

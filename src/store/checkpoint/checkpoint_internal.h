@@ -7,6 +7,8 @@
 /* The _NUMBERS are the lengths of a row of array_shapes and of slab_table; see checkpoint.h. */
 enum {
     CHECKPOINT_FORMAT_VERSION = 2,
+    /* A master with a complex array. A reader of version 2 would mark its type as damage. */
+    CHECKPOINT_COMPLEX_VERSION = 3,
     CHECKPOINT_SHAPE_NUMBERS = 2 + CHECKPOINT_MAX_DIMS,
     CHECKPOINT_SLAB_NUMBERS = 2 + 4 * CHECKPOINT_MAX_DIMS
 };

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/element.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_master.h"
@@ -17,10 +18,12 @@ static int check_version(hid_t file, const char *path, struct error *error)
 {
     int64_t version = 0;
     int code = h5_get_int(file, "format_version", path, &version, error);
-    if (code == ONWARD_OK && version != CHECKPOINT_FORMAT_VERSION)
+    if (code == ONWARD_OK && version != CHECKPOINT_FORMAT_VERSION &&
+        version != CHECKPOINT_COMPLEX_VERSION)
         code = error_set(error, ONWARD_ERR_INPUT,
-                         "%s: format %" PRId64 ", expected %d: another version of onward wrote it",
-                         path, version, CHECKPOINT_FORMAT_VERSION);
+                         "%s: format %" PRId64
+                         ", expected %d or %d: another version of onward wrote it",
+                         path, version, CHECKPOINT_FORMAT_VERSION, CHECKPOINT_COMPLEX_VERSION);
     return code;
 }
 
@@ -120,7 +123,7 @@ static int load_array_table(hid_t file, const char *path, struct checkpoint_mast
         struct checkpoint_array *array = &master->arrays[i];
         memcpy(array->name, names[i], sizeof array->name);
         /* Values out of range become 0, which checkpoint_check_arrays refuses. */
-        array->type = shapes[i][0] <= ONWARD_BYTE ? (int)shapes[i][0] : 0;
+        array->type = shapes[i][0] <= ELEMENT_LAST_TYPE ? (int)shapes[i][0] : 0;
         array->ndims = shapes[i][1] <= CHECKPOINT_MAX_DIMS ? (int)shapes[i][1] : 0;
         memcpy(array->dims, &shapes[i][2], sizeof array->dims);
     }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 #include <zip.h>
 
+#include "base/element.h"
 #include "store/checkpoint/checkpoint_frozen.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/io/file.h"
@@ -25,18 +26,15 @@ enum { NPY_BYTES = 256, ALIGNMENT_BYTES = 64 };
  * and ended by a newline. */
 static void write_npy_head(const struct checkpoint_array *array, char *head)
 {
-    static const char *const types[] = {
-        [ONWARD_FLOAT] = "<f4", [ONWARD_DOUBLE] = "<f8", [ONWARD_INT32] = "<i4",
-        [ONWARD_INT64] = "<i8", [ONWARD_UINT64] = "<u8", [ONWARD_BYTE] = "|u1"};
     enum { BEFORE = 10 };
     const uint16_t length = NPY_BYTES - BEFORE;
     size_t used = BEFORE;
     memcpy(head, "\x93NUMPY\x01\x00", 8);
     head[8] = (char)(length & 0xff);
     head[9] = (char)(length >> 8);
-    used +=
-        (size_t)snprintf(head + used, NPY_BYTES - used,
-                         "{'descr': '%s', 'fortran_order': False, 'shape': (", types[array->type]);
+    used += (size_t)snprintf(head + used, NPY_BYTES - used,
+                             "{'descr': '%s', 'fortran_order': False, 'shape': (",
+                             element_of(array->type)->npy);
     for (int i = 0; i < array->ndims; i++)
         used += (size_t)snprintf(head + used, NPY_BYTES - used, "%" PRIu64 ", ", array->dims[i]);
     used += (size_t)snprintf(head + used, NPY_BYTES - used, "), }");

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/element.h"
+
 struct h5_quiet h5_quiet_begin(void)
 {
     struct h5_quiet quiet = {NULL, NULL};
@@ -139,12 +141,15 @@ hid_t h5_create_dataset(hid_t file, const char *name, hid_t type, hid_t space, h
     return H5Dcreate2(file, name, type, space, links, creation, H5P_DEFAULT);
 }
 
-hid_t h5_type(int type)
+/* For a complex type this is the type of its two parts. */
+static hid_t native_type(int type)
 {
     switch (type) {
     case ONWARD_FLOAT:
+    case ONWARD_FLOAT_COMPLEX:
         return H5T_NATIVE_FLOAT;
     case ONWARD_DOUBLE:
+    case ONWARD_DOUBLE_COMPLEX:
         return H5T_NATIVE_DOUBLE;
     case ONWARD_INT32:
         return H5T_NATIVE_INT32;
@@ -159,27 +164,37 @@ hid_t h5_type(int type)
     }
 }
 
+/* h5py reads a compound of "r" and "i" as complex. The type is not cached, because a program's own
+ * H5close would make its number invalid. */
+static hid_t create_complex(hid_t real, size_t real_bytes)
+{
+    hid_t pair = H5Tcreate(H5T_COMPOUND, 2 * real_bytes);
+    if (pair >= 0 &&
+        (H5Tinsert(pair, "r", 0, real) < 0 || H5Tinsert(pair, "i", real_bytes, real) < 0))
+        h5_close(&pair);
+    return pair;
+}
+
+hid_t h5_create_type(int type)
+{
+    return element_reals(type) == 2
+               ? create_complex(native_type(type), element_of(type)->real_bytes)
+               : H5Tcopy(native_type(type));
+}
+
 size_t h5_type_bytes(int type)
 {
-    static const size_t bytes[] = {[ONWARD_FLOAT] = 4, [ONWARD_DOUBLE] = 8, [ONWARD_INT32] = 4,
-                                   [ONWARD_INT64] = 8, [ONWARD_UINT64] = 8, [ONWARD_BYTE] = 1};
-    return type >= ONWARD_FLOAT && type <= ONWARD_BYTE ? bytes[type] : 0;
+    return element_of(type)->bytes;
 }
 
 int h5_type_of(hid_t type)
 {
-    for (int candidate = ONWARD_FLOAT; candidate <= ONWARD_BYTE; candidate++)
-        if (H5Tequal(type, h5_type(candidate)) > 0)
+    for (int candidate = ONWARD_FLOAT; candidate <= ELEMENT_LAST_TYPE; candidate++) {
+        H5_AUTO hid_t known = h5_create_type(candidate);
+        if (H5Tequal(type, known) > 0)
             return candidate;
+    }
     return 0;
-}
-
-const char *h5_type_name(int type)
-{
-    static const char *const names[] = {
-        [ONWARD_FLOAT] = "float32", [ONWARD_DOUBLE] = "float64", [ONWARD_INT32] = "int32",
-        [ONWARD_INT64] = "int64",   [ONWARD_UINT64] = "uint64",  [ONWARD_BYTE] = "uint8"};
-    return type >= ONWARD_FLOAT && type <= ONWARD_BYTE ? names[type] : "unknown";
 }
 
 bool h5_array_bytes(int type, int ndims, const uint64_t *dims, uint64_t *bytes)

@@ -41,14 +41,12 @@ hid_t h5_open_file(const char *path);
  * stored, so equal contents give equal files. */
 hid_t h5_create_dataset(hid_t file, const char *name, hid_t type, hid_t space, hid_t creation);
 
-/* Returns the native HDF5 type of an enum onward_type, or a negative value. Do not close it. */
-hid_t h5_type(int type);
+/* Creates the HDF5 type of an enum onward_type; the result is negative on failure. */
+hid_t h5_create_type(int type);
 /* Bytes of one element; 0: no such type. */
 size_t h5_type_bytes(int type);
 /* The enum onward_type of an HDF5 type; 0: none. */
 int h5_type_of(hid_t type);
-/* Returns the name of an enum onward_type, for messages. */
-const char *h5_type_name(int type);
 
 /* Computes the size of an array. Returns false for an invalid type or ndims, or a size above
  * INT64_MAX. */

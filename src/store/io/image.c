@@ -90,11 +90,12 @@ static hid_t create_dataset(struct image *image, const char *name, int type, int
         extents[i] = dims[i];
     H5_AUTO hid_t space = H5Screate_simple(ndims, extents, NULL);
     H5_AUTO hid_t creation = H5Pcreate(H5P_DATASET_CREATE);
-    if (space < 0 || creation < 0 || H5Pset_layout(creation, H5D_CONTIGUOUS) < 0 ||
+    H5_AUTO hid_t element = h5_create_type(type);
+    if (space < 0 || creation < 0 || element < 0 || H5Pset_layout(creation, H5D_CONTIGUOUS) < 0 ||
         H5Pset_alloc_time(creation, H5D_ALLOC_TIME_EARLY) < 0 ||
         H5Pset_fill_time(creation, H5D_FILL_TIME_NEVER) < 0)
         return H5I_INVALID_HID;
-    return h5_create_dataset(image->file, name, h5_type(type), space, creation);
+    return h5_create_dataset(image->file, name, element, space, creation);
 }
 
 int image_array(struct image *image, const char *name, int type, int ndims, const uint64_t *dims,

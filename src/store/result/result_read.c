@@ -92,7 +92,8 @@ int stored_result_array(const struct stored_result *result, const char *name, in
     *data = malloc(bytes + 1);
     if (!*data)
         return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to read it", result->where);
-    if (H5Dread(dataset, h5_type(type), H5S_ALL, H5S_ALL, H5P_DEFAULT, *data) >= 0)
+    H5_AUTO hid_t element = h5_create_type(type);
+    if (element >= 0 && H5Dread(dataset, element, H5S_ALL, H5S_ALL, H5P_DEFAULT, *data) >= 0)
         return ONWARD_OK;
     free(*data);
     *data = NULL;

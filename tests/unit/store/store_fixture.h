@@ -171,6 +171,8 @@ static __attribute__((unused)) uint64_t random_next(uint64_t *seed)
 
 static __attribute__((unused)) size_t type_bytes(int type)
 {
+    if (type == ONWARD_DOUBLE_COMPLEX)
+        return 16;
     return type == ONWARD_BYTE ? 1 : type == ONWARD_FLOAT || type == ONWARD_INT32 ? 4 : 8;
 }
 

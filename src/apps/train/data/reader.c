@@ -138,10 +138,10 @@ static int read_slab(const struct reader *reader, const struct dataset_view *vie
     extents[0] = count;
     H5_AUTO hid_t file_space = H5Dget_space(view->dataset);
     H5_AUTO hid_t memory_space = H5Screate_simple(view->ndims, extents, NULL);
-    if (file_space < 0 || memory_space < 0 ||
+    H5_AUTO hid_t element = h5_create_type(view->type);
+    if (file_space < 0 || memory_space < 0 || element < 0 ||
         H5Sselect_hyperslab(file_space, H5S_SELECT_SET, start, NULL, extents, NULL) < 0 ||
-        H5Dread(view->dataset, h5_type(view->type), memory_space, file_space, H5P_DEFAULT, buffer) <
-            0)
+        H5Dread(view->dataset, element, memory_space, file_space, H5P_DEFAULT, buffer) < 0)
         return fail_rows(reader, view, first, count, error);
     return ONWARD_OK;
 }

@@ -4,9 +4,10 @@
 #include "store_fixture.h"
 
 #include <hdf5.h>
+#include <math.h>
 #include <time.h>
 
-enum { ALL = 10 };
+enum { ALL = 12 };
 static const struct checkpoint_array all_shapes[ALL] = {
     {"layer0/weights", ONWARD_FLOAT, 2, {17, 5}, .data = NULL},
     {"layer0/bias", ONWARD_FLOAT, 1, {5}, .data = NULL},
@@ -17,6 +18,8 @@ static const struct checkpoint_array all_shapes[ALL] = {
     {"six", ONWARD_INT32, 6, {2, 1, 2, 1, 3, 1}, .data = NULL},
     {"seven", ONWARD_INT32, 7, {2, 1, 2, 1, 3, 1, 2}, .data = NULL},
     {"eight", ONWARD_FLOAT, 8, {9, 1, 2, 1, 3, 1, 2, 1}, .data = NULL},
+    {"waves", ONWARD_FLOAT_COMPLEX, 2, {5, 3}, .data = NULL},
+    {"modes", ONWARD_DOUBLE_COMPLEX, 2, {7, 2}, .data = NULL},
     {"nothing", ONWARD_FLOAT, 2, {4, 0}, .data = NULL}};
 
 static void fill_all(struct checkpoint_array *arrays, uint64_t seed)
@@ -138,8 +141,9 @@ START_TEST(round_trip_random)
     uint32_t count = 1 + (uint32_t)(random_next(&seed) % 6);
     uint32_t size = 1 + (uint32_t)(random_next(&seed) % 9);
     for (uint32_t i = 0; i < count; i++) {
-        arrays[i] = (struct checkpoint_array){.type = 1 + (int)(random_next(&seed) % 6),
-                                              .ndims = 1 + (int)(random_next(&seed) % 8)};
+        arrays[i] =
+            (struct checkpoint_array){.type = 1 + (int)(random_next(&seed) % ONWARD_DOUBLE_COMPLEX),
+                                      .ndims = 1 + (int)(random_next(&seed) % 8)};
         snprintf(arrays[i].name, sizeof arrays[i].name, "g%d/a%" PRIu32,
                  (int)(random_next(&seed) % 3), i);
         for (int k = 0; k < arrays[i].ndims; k++)
@@ -161,6 +165,21 @@ START_TEST(round_trip_random)
     }
     free_arrays(arrays, count);
     free_arrays(found, count);
+}
+END_TEST
+
+START_TEST(nan_is_found_in_each_part_of_a_complex_number)
+{
+    float floats[6] = {0};
+    double doubles[6] = {0};
+    const struct checkpoint_array arrays[] = {
+        {"c", ONWARD_FLOAT_COMPLEX, 1, {3}, .data = floats},
+        {"z", ONWARD_DOUBLE_COMPLEX, 1, {3}, .data = doubles}};
+    ck_assert_uint_eq(checkpoint_find_nan(arrays, 2, 0, 1), 0);
+    floats[_i] = NAN;
+    ck_assert_uint_eq(checkpoint_find_nan(arrays, 2, 0, 1), 1);
+    doubles[_i] = (double)NAN;
+    ck_assert_uint_eq(checkpoint_find_nan(arrays, 2, 0, 1), 3);
 }
 END_TEST
 
@@ -318,7 +337,7 @@ START_TEST(a_checkpoint_must_be_asked_for_whole)
     fill_all(arrays, 6);
     save_checkpoint(scratch, 8, arrays, ALL, 2);
     ck_assert_int_eq(checkpoint_read(scratch, 8, arrays, ALL - 1, &failure), ONWARD_ERR_INPUT);
-    ck_assert_ptr_nonnull(strstr(failure.text, "10 arrays, expected 9"));
+    ck_assert_ptr_nonnull(strstr(failure.text, "12 arrays, expected 11"));
     free_arrays(arrays, ALL);
 }
 END_TEST
@@ -416,6 +435,7 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, round_trip, 0, 6);
     tcase_add_loop_test(tests, staged_shards_are_of_when_they_were_copied, 0, 3);
+    tcase_add_loop_test(tests, nan_is_found_in_each_part_of_a_complex_number, 0, 6);
     tcase_add_test(tests, a_save_that_is_given_up_leaves_nothing);
     tcase_add_test(tests, a_save_behind_the_steps_makes_pauses);
     tcase_add_loop_test(tests, round_trip_random, 0, 60);
