@@ -7,3 +7,4 @@ unit_tests += \
 	tests/unit/base/test_path_traits \
 	tests/unit/base/test_spawned
 script_tests += tests/unit/build_resume.sh tests/unit/check_layers.sh tests/unit/check_resume.sh tests/unit/recipes.sh tests/unit/goodput_report.sh
+script_tests += tests/unit/fortran_names.sh
