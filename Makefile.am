@@ -118,13 +118,15 @@ include src/store/files.mk
 include src/mpi/files.mk
 include src/runtime/files.mk
 
-# libonward: all of the above in one shared library, of which only onward_* and the wrappers of MPI can be seen.
+# libonward: all of the above in one shared library, of which only onward_* and the wrappers of MPI and the C library can be seen.
+libc_wrappers = open open64 openat openat64 __open_2 __open64_2 __openat_2 __openat64_2 fopen fopen64 freopen freopen64
 onward_parts = libruntime.la libonwardmpi.la libstore.la libcore.la libbase.la
 libonward_la_SOURCES =
 libonward_la_LIBADD = libintercept.la $(onward_parts)
 shared_ldflags = $(AM_LDFLAGS) -shared -no-undefined -version-info 0:0:0
 # libtool passes no run path on from a part. Without it, Python would load the system's libmpi instead of the one of the build.
-libonward_la_LDFLAGS = $(shared_ldflags) $(MPI_LIBS) -export-symbols-regex '^(onward|P?MPI|PMIx)_'
+libonward_la_LDFLAGS = $(shared_ldflags) $(MPI_LIBS) -export-symbols-regex \
+	"^(onward_|P?MPI_|PMIx_|($$(echo $(libc_wrappers) | tr ' ' '|'))\$$)"
 include src/fixed_ranks/world/files.mk
 include src/scalapack/files.mk
 
@@ -135,7 +137,8 @@ libonward.a: $(libonward_la_LIBADD)
 	$(AM_V_GEN)rm -f $@ libonward-all.o && \
 	parts= && for part in libintercept.a $(onward_parts:.la=.a); do parts="$$parts .libs/$$part"; done && \
 	$(CC) $(CFLAGS) -nostdlib -r -o libonward-all.o -Wl,--whole-archive $$parts && \
-	$(OBJCOPY) --wildcard --keep-global-symbol='onward_*' --keep-global-symbol='*MPI_*' --keep-global-symbol=PMIx_Connect libonward-all.o && \
+	$(OBJCOPY) --wildcard --keep-global-symbol='onward_*' --keep-global-symbol='*MPI_*' --keep-global-symbol=PMIx_Connect \
+		$$(printf ' --keep-global-symbol=%s' $(libc_wrappers)) libonward-all.o && \
 	$(AR) cr $@ libonward-all.o && $(RANLIB) $@ && rm -f libonward-all.o
 install-exec-local: libonward.a
 	$(MKDIR_P) '$(DESTDIR)$(libdir)' && $(INSTALL_DATA) libonward.a '$(DESTDIR)$(libdir)/libonward.a'

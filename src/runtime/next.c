@@ -5,6 +5,7 @@
 #include "runtime/member/deferred_signals.h"
 #include "runtime/member/fault.h"
 #include "runtime/member/marks.h"
+#include "runtime/member/opened_files.h"
 #include "runtime/rounds.h"
 #include "runtime/state/copies.h"
 #include "runtime/state/refusals.h"
@@ -123,6 +124,7 @@ static void wait_a_little(struct onward *ow)
 static int await(struct onward *ow, struct onward_role *role,
                  int (*decides)(struct onward *, struct onward_role *))
 {
+    opened_files_note(ow);
     for (bool has_waited = false;; has_waited = true) {
         final_work_end(ow); /* in the loop, to retry a failed send */
         bool is_seated = seats_are_taken(&ow->seats);
@@ -212,6 +214,7 @@ int onward_control(struct onward *ow)
     if (!ow->dedicated)
         return error_set(&ow->error, ONWARD_ERR_ORDER,
                          "onward_control was called on a worker; call onward_next");
+    opened_files_note(ow);
     while (!ow->end.is_known) {
         if (!seats_are_taken(&ow->seats) || transport_loss_seen(ow->transport)) {
             int code = change_run(ow);

@@ -9,6 +9,7 @@
 #include "base/say.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/handle.h"
+#include "runtime/member/opened_files.h"
 #include "runtime/member/options.h"
 #include "store/inputs/unnamed_task.h"
 #include "store/rundir/rundir_completion.h"
@@ -228,6 +229,7 @@ int control_create(struct onward *ow)
     bool is_named = *ow->options.task != '\0';
     if (!getenv("ONWARD_INCARNATION") && !(ow->options.end_time_s > 0))
         ow->options.end_time_s = ow->run.job_end_s = own_job_end_time_s();
+    opened_files_ignore(true);
     int code = is_named || task_kind_named(ow->options.program)->starts_commands
                    ? ONWARD_OK
                    : unnamed_task_choose(&task, &ow->error);
@@ -235,6 +237,7 @@ int control_create(struct onward *ow)
         code = options_name_task(&ow->options, task.name, &ow->error);
     if (code == ONWARD_OK)
         code = create_named(ow);
+    opened_files_ignore(false);
     if (task.reservation >= 0)
         close(task.reservation);
     return code;

@@ -8,6 +8,7 @@ libruntime_la_SOURCES += \
 	src/runtime/member/fault.h \
 	src/runtime/member/handle.c \
 	src/runtime/member/handle.h \
+	src/runtime/member/libc_wrapper.h \
 	src/runtime/member/lost_hosts.c \
 	src/runtime/member/lost_hosts.h \
 	src/runtime/member/marks.c \
@@ -16,6 +17,8 @@ libruntime_la_SOURCES += \
 	src/runtime/member/mpirun_status.c \
 	src/runtime/member/mpirun_status.h \
 	src/runtime/member/occupant.h \
+	src/runtime/member/opened_files.c \
+	src/runtime/member/opened_files.h \
 	src/runtime/member/options.c \
 	src/runtime/member/options.h \
 	src/runtime/member/seats.c \

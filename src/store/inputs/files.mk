@@ -9,5 +9,7 @@ libstore_la_SOURCES += \
 	src/store/inputs/inputs_compare.c \
 	src/store/inputs/inputs_internal.h \
 	src/store/inputs/inputs_stored.c \
+	src/store/inputs/read_files.c \
+	src/store/inputs/read_files.h \
 	src/store/inputs/unnamed_task.c \
 	src/store/inputs/unnamed_task.h

@@ -1,6 +1,7 @@
 /* inputs.h - what a task is computed from: its program, its arguments, the files that they name,
  * and the values of a trainer. Every start collects them, and compares them with inputs.json in the
  * run directory. Files count by their contents, so a task goes on from any directory.
+ * A task without a name also has the files that its program has read (read_files.h).
  *
  * An argument may also name a file that the program writes. Such a file is recognized by a change
  * while the task runs (inputs_watch). From then on it is an output, and only its name counts. */

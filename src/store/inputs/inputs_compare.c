@@ -12,6 +12,7 @@
 #include "store/inputs/content.h"
 #include "store/inputs/content_tree.h"
 #include "store/inputs/inputs_internal.h"
+#include "store/inputs/read_files.h"
 #include "store/io/file.h"
 
 enum { MOST_NAMED = 3 };
@@ -23,6 +24,7 @@ struct differences {
 };
 
 struct comparison {
+    struct inputs *inputs;
     const char *was_in, *is_in; /* the working directories; was_in is "" without inputs.json */
     bool may_edit, trusts_words, lacks_output;
     struct differences changes, remarks;
@@ -293,6 +295,35 @@ static void compare_all(struct comparison *c, json_t *stored, json_t *entries)
     }
 }
 
+static bool is_named_file(const struct inputs *inputs, const char *path)
+{
+    struct stat file, named;
+    size_t count = stat(path, &file) == 0 ? json_array_size(inputs->described) : 0;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *other = json_array_get(json_array_get(inputs->described, i), 1);
+        if (stat(json_string_value(other), &named) == 0 && named.st_ino == file.st_ino &&
+            named.st_dev == file.st_dev)
+            return true;
+    }
+    return false;
+}
+
+/* A file that the command names has been compared already, by the rules of its role. */
+static void note_read_file(void *context, const char *path, bool is_output)
+{
+    char brief[64];
+    struct comparison *c = context;
+    const struct inputs_first_versions *first = &c->inputs->first;
+    if (is_named_file(c->inputs, path) || (first->are_used && first->has(first->context, path)))
+        return;
+    if (is_output)
+        note(&c->remarks, "%s changed while the task ran, and counts as its output",
+             shorten(path, brief));
+    else
+        note(&c->changes, "%s has other contents", shorten(path, brief));
+    c->inputs->has_other_reads |= !is_output;
+}
+
 /* Returns the time of the newest edit, apart from those of scripts. */
 static double use_first_versions(const struct inputs *inputs, const json_t *stored)
 {
@@ -329,7 +360,8 @@ int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_ed
         inputs_load(rundir, json_object_get(inputs->entries, CONFIG_NAME) != NULL, &stored, error);
     if (!stored)
         return code;
-    struct comparison c = {.was_in = entry_text(stored, "directory"),
+    struct comparison c = {.inputs = inputs,
+                           .was_in = entry_text(stored, "directory"),
                            .is_in = entry_text(inputs->root, "directory"),
                            .may_edit = may_edit,
                            .trusts_words = inputs->trusts_words,
@@ -337,6 +369,7 @@ int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_ed
                            .remarks.words = words_start(verdict->remarks, sizeof verdict->remarks)};
     verdict->kept_edit_s = use_first_versions(inputs, json_object_get(stored, "inputs"));
     compare_all(&c, json_object_get(stored, "inputs"), inputs->entries);
+    read_files_visit_changed(rundir_path(rundir), note_read_file, &c);
     if (c.changes.count == 0 && inputs->has_standard_input &&
         standard_input_differs(rundir_path(rundir)))
         note(&c.changes, "standard input has other contents");

@@ -29,8 +29,9 @@ struct inputs {
     uint64_t summed_bytes;
     struct inputs_first_versions first;
     bool has_standard_input, trusts_words;
-    bool has_failed; /* memory ran out */
-    bool is_stored;  /* inputs.json equals root */
+    bool has_failed;      /* memory ran out */
+    bool has_other_reads; /* The task's notes of the files that it has read are out of date. */
+    bool is_stored;       /* inputs.json equals root */
     size_t next_file;
     int64_t next_look_ns;
 };

@@ -9,6 +9,7 @@
 #include "base/say.h"
 #include "store/inputs/content.h"
 #include "store/inputs/inputs_internal.h"
+#include "store/inputs/read_files.h"
 
 enum { LOOK_EVERY_NS = 100000000, FILES_A_LOOK = 32, PAUSE_FOR_A_FILE_NS = 10000000 };
 
@@ -81,6 +82,9 @@ int inputs_load(const struct rundir *rundir, bool has_launcher, json_t **root, s
 int inputs_keep(struct inputs *inputs, const struct rundir *rundir, struct error *error)
 {
     char path[PATH_MAX];
+    if (inputs->has_other_reads)
+        read_files_forget(rundir_path(rundir));
+    inputs->has_other_reads = false;
     if (inputs->is_stored)
         return ONWARD_OK;
     int code = file_join(path, sizeof path, rundir_path(rundir), file_name, error);

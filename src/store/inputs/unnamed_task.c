@@ -15,6 +15,7 @@
 #include "base/process/own_job.h"
 #include "base/say.h"
 #include "base/words.h"
+#include "store/inputs/read_files.h"
 #include "store/io/file.h"
 #include "store/rundir/rundir_completion.h"
 
@@ -103,6 +104,11 @@ static bool read_name(const char *name, struct own_job *job)
     return strcmp(name, again) == 0;
 }
 
+bool unnamed_task_has_name(const char *name)
+{
+    return read_name(name, &(struct own_job){0});
+}
+
 static int open_variables(const struct search *search, const char *name, int flags)
 {
     char path[PATH_MAX + RUNDIR_TASK_BYTES + 16];
@@ -147,6 +153,18 @@ static bool has_same_inputs(struct search *search, const char *name, const struc
     return is_same;
 }
 
+static bool are_reads_known(const char *name, const struct rundir *rundir, char *reason)
+{
+    char why[PATH_MAX];
+    bool are_unknown = read_files_are_unknown(rundir_path(rundir), why);
+    if (are_unknown)
+        snprintf(reason, REASON_BYTES,
+                 "onward cannot compare the input files of task %.63s, because %.200s. "
+                 "ONWARD_TASK=%.63s continues that one",
+                 name, why, name);
+    return !are_unknown;
+}
+
 static enum fit find_fit(struct search *search, const char *name, const struct own_job *job,
                          const struct rundir *rundir, char reason[REASON_BYTES])
 {
@@ -164,7 +182,7 @@ static enum fit find_fit(struct search *search, const char *name, const struct o
     search->own_count += is_own;
     if (is_busy && is_same)
         snprintf(search->busy, sizeof search->busy, "%.63s", name);
-    if (is_busy || (is_complete && !is_same))
+    if (is_busy || (is_complete && !is_same) || !are_reads_known(name, rundir, reason))
         return FIT_NONE;
     if (is_same && is_own)
         return FIT_SAME;

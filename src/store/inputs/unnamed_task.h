@@ -5,7 +5,8 @@
  *
  * A command goes on with a task that has its inputs and its variables, and that nobody runs. The
  * task of another job must be unfinished, that job must have ended, and an array's element must
- * have the same index. In any other case the command gets a new task. */
+ * have the same index. In any other case the command gets a new task. That includes a task of
+ * which onward cannot tell all the files that it has read (read_files.h). */
 #ifndef STORE_UNNAMED_TASK_H
 #define STORE_UNNAMED_TASK_H
 
@@ -24,6 +25,9 @@ struct unnamed_task {
      * the task. It outlasts an exec, and is -1 if there is none. */
     int reservation;
 };
+
+/* Returns whether unnamed_task_choose gives such a name. */
+bool unnamed_task_has_name(const char *name);
 
 /* Sets the name, and tells the user if the command does not go on with a task that is there. */
 int unnamed_task_choose(struct unnamed_task *task, struct error *error);
