@@ -12,6 +12,7 @@
 #include <xxhash.h>
 
 #include "base/match.h"
+#include "base/private_mode.h"
 #include "base/process/own_job.h"
 #include "base/say.h"
 #include "base/words.h"
@@ -277,7 +278,7 @@ static int begin_task(struct search *search, struct error *error)
                              "%.400s: expected fewer tasks, or ONWARD_TASK", search->base);
         write_name(&search->job, number, name);
         snprintf(path, sizeof path, "%s/%s", search->base, name);
-        mkdir(path, 0755);
+        mkdir(path, RUN_DIRECTORY_MODE);
     } while (has_record(search) || !reserve(search, true));
     if (*search->busy)
         say("task %s is new, and begins at step 0: another mpirun runs task %s", name,
