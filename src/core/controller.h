@@ -30,7 +30,8 @@
  * When the controller dies, its successor loads the state that came with the last opening of an
  * epoch. The successor sends EVENT_OPENED if it agreed to that epoch, then EVENT_START with its own
  * member ID. EVENT_CHECKPOINT_COMMITTED follows for the newest whole checkpoint in the run
- * directory. Requests made since that opening are forgotten.
+ * directory. The successor also repeats EVENT_REQUEST for each request that was accepted since that
+ * opening.
  *
  * complete_step = k means the state after k steps; -1 means no state. The task is complete at
  * step_count. */

@@ -117,6 +117,8 @@ void control_waits(struct onward *ow, const struct seats *before);
 
 /* control_request.c: handles the oldest request and logs the answer. False if none was read. */
 bool control_take_request(struct onward *ow);
+/* Repeats the requests that the lost controller has accepted since the lineup opened. */
+void control_inherit_requests(struct onward *ow);
 void control_stop_for_signal(struct onward *ow);
 
 /* control_act.c */

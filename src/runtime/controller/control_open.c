@@ -267,6 +267,8 @@ int control_take_over(struct onward *ow)
     control_fill_start(ow, &start);
     control_feed(ow, start);
     control_inherit_end(ow);
+    if (!control_ends(ow))
+        control_inherit_requests(ow);
     return ONWARD_OK;
 }
 

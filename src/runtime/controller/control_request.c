@@ -147,6 +147,8 @@ static uint32_t count_for_core(const struct onward *ow, const struct run_request
 static void tell(struct onward *ow, const struct run_request *request, bool accepted, bool changes,
                  const char *reason)
 {
+    if (request->is_accepted)
+        return;
     json_t *extra = json_pack("{s:s, s:s, s:s, s:b}", "request", request->request, "by",
                               request->by, "name", request->name, "accepted", accepted);
     uint8_t type = type_of(request->request);
@@ -271,6 +273,22 @@ void control_stop_for_signal(struct onward *ow)
     struct run_request request = {.request = "stop"};
     snprintf(request.by, sizeof request.by, "%s", cause);
     answer(ow, &request);
+}
+
+static void answer_again(void *ow, struct run_request *request)
+{
+    answer(ow, request);
+}
+
+/* The inherited core is as it was when its lineup opened, and knows no later request. The roster is
+ * still the one that the former controller judged by. A repeated request does no harm. */
+void control_inherit_requests(struct onward *ow)
+{
+    struct error error;
+    if (rundir_visit_accepted(ow->control->rundir, ow->role.epoch, answer_again, ow, &error) !=
+        ONWARD_OK)
+        control_warn(ow, "a request that the lost controller accepted may be forgotten: %.300s",
+                     error.text);
 }
 
 bool control_take_request(struct onward *ow)

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <sys/stat.h>
@@ -142,6 +143,32 @@ bool rundir_decode_request(const struct rundir *rundir, json_t *root, struct run
     *request = (struct run_request){.count = 0};
     snprintf(request->name, sizeof request->name, "%s", name ? name : "");
     return name && !decode_request(root, rundir->task, request);
+}
+
+int rundir_visit_accepted(const struct rundir *rundir, int64_t epoch, rundir_request_visitor *visit,
+                          void *context, struct error *error)
+{
+    char path[PATH_MAX], *line = NULL;
+    size_t room = 0;
+    struct run_request request;
+    int code = file_join(path, sizeof path, rundir->path, "events.jsonl", error);
+    FILE *file = code == ONWARD_OK ? fopen(path, "re") : NULL;
+    if (!file)
+        return code != ONWARD_OK ? code : error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
+    while (getline(&line, &room, file) > 0) {
+        json_t *event = strstr(line, "\"accepted\"") ? json_loads(line, 0, NULL) : NULL;
+        if (json_is_true(json_object_get(event, "accepted")) &&
+            json_integer_value(json_object_get(event, "incarnation")) == rundir->incarnation &&
+            json_integer_value(json_object_get(event, "epoch")) >= epoch &&
+            rundir_decode_request(rundir, event, &request)) {
+            request.is_accepted = true;
+            visit(context, &request);
+        }
+        json_decref(event);
+    }
+    free(line);
+    fclose(file);
+    return ONWARD_OK;
 }
 
 /* `reason` follows the new name of the file in the message. */

@@ -19,6 +19,7 @@ struct run_request {
     char host[RUNDIR_HOST_BYTES];
     char hosts[RUNDIR_HOSTS_BYTES];  /* NAME:SLOTS,... to use from now on; 0 slots drops a host */
     char by[RUNDIR_HOST_BYTES + 32]; /* user@host, or the source of an automatic request */
+    bool is_accepted;                /* by a former controller, whose answer is in the log */
 };
 /* Writes a request for the task. Fills in request->name, and request->by if that is empty. */
 int rundir_put_request(struct rundir *rundir, struct run_request *request, struct error *error);
@@ -37,5 +38,10 @@ int rundir_take_request(struct rundir *rundir, struct run_request *request, bool
 /* Takes the oldest request of this kind, and leaves older ones of other kinds. */
 int rundir_take_request_of(struct rundir *rundir, const char *kind, struct run_request *request,
                            bool *found, struct error *error);
+/* Visits the requests that the event log shows as accepted in the handle's incarnation, from the
+ * given epoch on, and in their order. */
+typedef void rundir_request_visitor(void *context, struct run_request *request);
+int rundir_visit_accepted(const struct rundir *rundir, int64_t epoch, rundir_request_visitor *visit,
+                          void *context, struct error *error);
 
 #endif
