@@ -20,10 +20,20 @@
 #include "store/io/h5.h"
 #include "store/io/image.h"
 
+/* HDF5 keeps each shard of a virtual dataset open. It reports no shard that it cannot open, even
+ * for lack of descriptors, and shows the fill value instead. So a master with more shards than this
+ * maps each array to the *index*, a file beside the shards whose datasets map the shards.
+ *
+ * Such a dataset has a type from which HDF5 cannot convert. The shards' elements go straight into
+ * the reader's type, and only the fill value meets that conversion. A read is thus right, or fails.
+ */
+enum { MOST_DIRECT_SHARDS = 8 };
+
 /* A virtual dataset while it is laid out. */
 struct mapping {
     const struct checkpoint_commit *commit;
     const struct checkpoint_array *array;
+    const char *folder; /* of the shards, as seen from the file that is laid out */
     hid_t creation, whole;
     uint64_t elements; /* elements mapped so far */
     uint64_t weight;   /* the slab_weight of those elements */
@@ -63,9 +73,7 @@ static int map_part(struct mapping *mapping, uint32_t shard, const struct checkp
     hsize_t extents[CHECKPOINT_MAX_DIMS];
     for (int d = 0; d < array->ndims; d++)
         extents[d] = slab_extent(&part->slab, d, array->dims);
-    /* Relative to the master's directory, so that the run directory can be moved. */
-    snprintf(source, sizeof source, "step-%08" PRId64 ".shards/%s", commit->id->step,
-             commit->shards[shard].file);
+    snprintf(source, sizeof source, "%s%s", mapping->folder, commit->shards[shard].file);
     checkpoint_part_name(name, array, part->index);
     int count = slab_split(&part->slab, array->ndims, array->dims, pieces, starts);
     H5_AUTO hid_t space = H5Screate_simple(array->ndims, extents, NULL);
@@ -146,29 +154,70 @@ static int check_cover(const struct mapping *mapping, struct error *error)
     return ONWARD_OK;
 }
 
-/* HDF5 reports no missing shard, and shows the fill value instead. With all bits set, that is NaN
- * in every floating type, also in those that an array of bytes holds. */
-static int add_virtual(struct image *image, const struct checkpoint_commit *commit,
-                       const struct checkpoint_array *array, struct error *error)
+static int map_shards(struct mapping *mapping)
 {
+    return mapping->array->sharded ? map_slabs(mapping) : map_rows(mapping);
+}
+
+static int map_index(struct mapping *mapping)
+{
+    char source[CHECKPOINT_SHARD_BYTES + 64];
+    snprintf(source, sizeof source, "%s%s" CHECKPOINT_INDEX_ENDING, mapping->folder,
+             mapping->commit->shards[0].file);
+    return H5Pset_virtual(mapping->creation, mapping->whole, source, mapping->array->name,
+                          mapping->whole);
+}
+
+/* Returns a float with a normalization that HDF5 accepts, and converts to no other type. A compound
+ * gets such members, since HDF5 converts it only to a compound with the same names. */
+static hid_t make_unconvertible(hid_t like)
+{
+    hid_t type = H5Tcopy(H5T_NATIVE_FLOAT);
+    bool is_made = H5Tset_norm(type, H5T_NORM_MSBSET) >= 0;
+    if (H5Tget_class(like) == H5T_COMPOUND) {
+        H5_AUTO hid_t member = type;
+        unsigned count = (unsigned)H5Tget_nmembers(like);
+        type = H5Tcreate(H5T_COMPOUND, count * sizeof(float));
+        for (unsigned i = 0; is_made && i < count; i++) {
+            char *name = H5Tget_member_name(like, i);
+            is_made = name && H5Tinsert(type, name, i * sizeof(float), member) >= 0;
+            H5free_memory(name);
+        }
+    }
+    if (!is_made && type >= 0)
+        H5Idec_ref(type);
+    return is_made ? type : H5I_INVALID_HID;
+}
+
+/* The master's fill value has all bits set. That is NaN in every floating type, also in those that
+ * an array of bytes holds. HDF5 would convert a NaN of any type, so the index has a number. Paths
+ * are relative, so that the run directory can be moved. */
+static int add_virtual(struct image *image, const struct checkpoint_commit *commit,
+                       const struct checkpoint_array *array, bool is_index, struct error *error)
+{
+    static const float number[] = {1.5f, 1.5f};
+    unsigned char missing[ELEMENT_MOST_BYTES];
+    memset(missing, 0xff, sizeof missing);
+    char folder[40] = "";
+    bool maps_shards = is_index || commit->shard_count <= MOST_DIRECT_SHARDS;
+    if (!is_index)
+        snprintf(folder, sizeof folder, "step-%08" PRId64 ".shards/", commit->id->step);
     hsize_t extents[CHECKPOINT_MAX_DIMS];
     for (int i = 0; i < array->ndims; i++)
         extents[i] = array->dims[i];
     H5_AUTO hid_t whole = H5Screate_simple(array->ndims, extents, NULL);
     H5_AUTO hid_t creation = H5Pcreate(H5P_DATASET_CREATE);
     H5_AUTO hid_t element = h5_create_type(array->type);
-    unsigned char missing[ELEMENT_MOST_BYTES];
-    memset(missing, 0xff, sizeof missing);
-    struct mapping mapping = {commit, array, creation, whole, 0, 0};
-    if (whole < 0 || creation < 0 || element < 0 ||
-        H5Pset_fill_value(creation, element, missing) < 0 ||
-        (array->sharded ? map_slabs(&mapping) : map_rows(&mapping)) != 0 ||
-        H5Sselect_all(whole) < 0)
+    H5_AUTO hid_t type = is_index ? make_unconvertible(element) : H5Tcopy(element);
+    struct mapping mapping = {commit, array, folder, creation, whole, 0, 0};
+    if (whole < 0 || creation < 0 || type < 0 ||
+        H5Pset_fill_value(creation, type, is_index ? (const void *)number : missing) < 0 ||
+        (maps_shards ? map_shards(&mapping) : map_index(&mapping)) != 0 || H5Sselect_all(whole) < 0)
         return h5_fail(error, ONWARD_ERR_IO, "cannot map array %s", array->name);
-    int code = check_cover(&mapping, error);
+    int code = maps_shards ? check_cover(&mapping, error) : ONWARD_OK;
     if (code != ONWARD_OK)
         return code;
-    H5_AUTO hid_t dataset = h5_create_dataset(image->file, array->name, element, whole, creation);
+    H5_AUTO hid_t dataset = h5_create_dataset(image->file, array->name, type, whole, creation);
     if (dataset < 0)
         return h5_fail(error, ONWARD_ERR_IO, "cannot lay out array %s", array->name);
     return put_description(dataset, array, error);
@@ -179,7 +228,7 @@ static int add_array(struct image *image, const struct checkpoint_commit *commit
                      const struct checkpoint_array *array, struct error *error)
 {
     if (checkpoint_row_bytes(array) > 0)
-        return add_virtual(image, commit, array, error);
+        return add_virtual(image, commit, array, false, error);
     return image_array(image, array->name, array->type, array->ndims, array->dims, NULL, NULL, NULL,
                        error);
 }
@@ -356,6 +405,27 @@ static int fill_master(struct image *image, const struct checkpoint_commit *comm
     return code;
 }
 
+static int write_index(const struct checkpoint_commit *commit, const struct fence *fence,
+                       struct error *error)
+{
+    char name[CHECKPOINT_SHARD_BYTES + 16], path[PATH_MAX];
+    struct image image;
+    snprintf(name, sizeof name, "%s" CHECKPOINT_INDEX_ENDING, commit->shards[0].file);
+    int code = checkpoint_shard_path(path, commit->run, commit->id->step, name, error);
+    if (code == ONWARD_OK)
+        code = image_open(&image, IMAGE_UNGUARDED, error);
+    if (code != ONWARD_OK)
+        return code;
+    image.fence = fence;
+    for (uint32_t i = 0; i < commit->array_count && code == ONWARD_OK; i++)
+        if (checkpoint_row_bytes(&commit->arrays[i]) > 0)
+            code = add_virtual(&image, commit, &commit->arrays[i], true, error);
+    if (code == ONWARD_OK)
+        code = image_save(&image, path, NULL, NULL, error);
+    image_close(&image);
+    return code;
+}
+
 int checkpoint_write_master(const struct checkpoint_commit *commit, const struct fence *fence,
                             struct error *error)
 {
@@ -369,6 +439,8 @@ int checkpoint_write_master(const struct checkpoint_commit *commit, const struct
         code = check_shards(commit->run, commit->id, commit->shards, commit->shard_count, error);
     if (code == ONWARD_OK)
         code = check_slabs(commit, error);
+    if (code == ONWARD_OK && commit->shard_count > MOST_DIRECT_SHARDS)
+        code = write_index(commit, fence, error);
     if (code == ONWARD_OK)
         code = checkpoint_master_path(path, commit->run, commit->id->step, error);
     if (code == ONWARD_OK)

@@ -13,6 +13,9 @@ enum {
     CHECKPOINT_SLAB_NUMBERS = 2 + 4 * CHECKPOINT_MAX_DIMS
 };
 
+/* The index (checkpoint_commit.c) has the name of the first shard, and this ending. */
+#define CHECKPOINT_INDEX_ENDING ".index"
+
 /* RUN/ckpt, RUN/ckpt/step-N.h5, RUN/ckpt/step-N.failed, RUN/ckpt/step-N.shards and
  * RUN/ckpt/step-N.shards/FILE; paths have room for PATH_MAX bytes. */
 int checkpoint_directory(char *path, const char *run, struct error *error);

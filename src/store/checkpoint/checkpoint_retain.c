@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/private_mode.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/checkpoint/checkpoint_internal.h"
@@ -370,6 +371,9 @@ struct needed {
 static bool is_needless(void *context, const struct saved_file *file)
 {
     const struct needed *needed = context;
+    if (needed->count > 0 && begins_with(file->name, needed->shards[0].file) &&
+        ends_with(file->name, CHECKPOINT_INDEX_ENDING))
+        return false;
     for (uint32_t i = 0; i < needed->count; i++)
         if (strcmp(needed->shards[i].file, file->name) == 0)
             return false;
