@@ -1,6 +1,6 @@
-/* session.c - creates and removes mpirun's session directory. The launcher holds a lock on the
- * directory until it exits or dies. An unlocked directory was therefore left by a killed
- * launcher, unless a daemon uses it. */
+/* session.c - creates and removes session directories. The launcher holds a lock on mpirun's until
+ * it exits or dies. A keeper holds one on a daemon's until that daemon has detached itself. An
+ * unlocked directory is therefore a stray, unless a daemon uses it. */
 #include "host/session.h"
 
 #include <dirent.h>
@@ -15,13 +15,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/process.h"
 #include "store/io/file.h"
 
 #define PREFIX "onward-prte."
-#define PRRTE_PREFIX "prted."
 
-enum { MAX_ATTEMPTS = 20, COMMAND_BYTES = 1 << 16 };
+enum { MAX_ATTEMPTS = 20, TEXT_BYTES = 1 << 20 };
 
 static int try_lock(const char *path)
 {
@@ -42,22 +42,28 @@ static bool is_of_user(const char *path)
     return lstat(path, &status) == 0 && status.st_uid == geteuid();
 }
 
-/* A daemon of Open MPI 4 makes a directory of the same name on its own host, and takes no lock. */
+static bool mentions(pid_t pid, const char *file, const char *name, char *text)
+{
+    return memmem(text, process_read_file(pid, file, text, TEXT_BYTES), name, strlen(name)) != NULL;
+}
+
+/* A daemon takes no lock. That of Open MPI 4 makes a directory of the launcher's name on its own
+ * host. That of Open MPI 5 has its keeper's in SESSION_DAEMON_VARIABLE. */
 static bool is_used_by_daemon(const char *path)
 {
-    char command[COMMAND_BYTES];
     const char *name = strrchr(path, '/');
-    DIR *processes = opendir("/proc");
-    if (!processes)
-        return true;
-    bool is_used = false;
+    char *text = malloc(TEXT_BYTES);
+    DIR *processes = text ? opendir("/proc") : NULL;
+    bool is_used = !processes;
     for (const struct dirent *entry; !is_used && (entry = readdir(processes)) != NULL;) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-        is_used = pid > 0 && process_is_called(pid, "orted") &&
-                  memmem(command, process_read_file(pid, "cmdline", command, sizeof command), name,
-                         strlen(name));
+        is_used =
+            pid > 0 && ((process_is_called(pid, "orted") && mentions(pid, "cmdline", name, text)) ||
+                        (process_is_called(pid, "prted") && mentions(pid, "environ", name, text)));
     }
-    closedir(processes);
+    if (processes)
+        closedir(processes);
+    free(text);
     return is_used;
 }
 
@@ -77,35 +83,11 @@ static const char *base_directory(void)
     return base && *base ? base : "/tmp";
 }
 
-/* A killed mpirun daemon leaves the directory "prted.HOST.PID.USER" on its host. If another process
- * has reused the PID, the directory stays until that process ends. */
-static bool is_left_by_daemon(const char *name)
-{
-    char own[HOST_NAME_MAX + 1] = "";
-    struct process process;
-    const char *host = name + strlen(PRRTE_PREFIX), *user = strrchr(name, '.'), *pid = user;
-    gethostname(own, sizeof own - 1);
-    size_t length = strcspn(own, ".");
-    if (strncmp(name, PRRTE_PREFIX, strlen(PRRTE_PREFIX)) || strncmp(host, own, length) ||
-        host[length] != '.')
-        return false;
-    while (pid > host && *--pid != '.')
-        ;
-    return pid > host && strtoul(user + 1, NULL, 10) == geteuid() &&
-           !process_read((pid_t)strtol(pid + 1, NULL, 10), &process);
-}
-
 static void remove_if_left(const char *base, const char *name)
 {
     char path[SESSION_PATH_BYTES];
-    bool is_own = !strncmp(name, PREFIX, strlen(PREFIX)), is_daemon = is_left_by_daemon(name);
-    if ((!is_own && !is_daemon) || file_join(path, sizeof path, base, name, NULL) != ONWARD_OK)
-        return;
-    if (!is_of_user(path))
-        return;
-    if (is_daemon)
-        file_remove_tree(path);
-    else
+    if (begins_with(name, PREFIX) && file_join(path, sizeof path, base, name, NULL) == ONWARD_OK &&
+        is_of_user(path))
         remove_stale(path);
 }
 
@@ -120,14 +102,18 @@ void session_remove_strays(void)
         closedir(entries);
 }
 
-void session_remove(struct session *session)
+void session_leave(struct session *session)
 {
-    if (!session->path[0])
-        return;
-    file_remove_tree(session->path); /* A failure is harmless: nobody else uses this name. */
-    if (session->lock_fd >= 0)
+    if (session->path[0] && session->lock_fd >= 0)
         close(session->lock_fd);
     session->path[0] = '\0';
+}
+
+void session_remove(struct session *session)
+{
+    if (session->path[0])
+        file_remove_tree(session->path); /* A failure is harmless: nobody else uses this name. */
+    session_leave(session);
 }
 
 /* Returns false if the directory is gone or about to go: until it is locked, another launcher may

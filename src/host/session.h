@@ -1,4 +1,4 @@
-/* session.h - gives each mpirun a private directory for its session files.
+/* session.h - gives each mpirun and each daemon a private directory for its session files.
  *
  * By default PRRTE keeps these files in /tmp under its PID, and leaves them there when killed. A
  * later mpirun with the same PID then refuses to start. */
@@ -6,6 +6,9 @@
 #define LAUNCH_SESSION_H
 
 #include "base/error.h"
+
+/* Names a daemon's directory to PRRTE. */
+#define SESSION_DAEMON_VARIABLE "PRTE_MCA_prte_remote_tmpdir_base"
 
 enum { SESSION_PATH_BYTES = 256 };
 
@@ -21,6 +24,9 @@ int session_renew(struct session *session, struct error *error);
 /* Removes the session directories left by this user's killed launchers and killed mpirun
  * daemons. */
 void session_remove_strays(void);
+
+/* Leaves the directory to its daemon, and then to session_remove_strays. */
+void session_leave(struct session *session);
 
 /* Removes the directory tree, if there is one. */
 void session_remove(struct session *session);

@@ -19,6 +19,7 @@
 #include "host/leftovers.h"
 #include "host/programs/programs.h"
 #include "host/programs/wire.h"
+#include "host/session.h"
 
 /* With this option the process only waits for the end of its input; see adoption.c. */
 #define KEEPER_SESSION_OPTION "--session"
@@ -86,6 +87,7 @@ struct keeper {
     struct {
         struct child child; /* 0: the entry is free */
         json_int_t caller;
+        struct session session;
     } daemons[KEEPER_DAEMONS];
     struct {
         int64_t newest, ended; /* Those up to `ended` are to be killed. */

@@ -68,7 +68,10 @@ static bool kill_all(struct keeper *keeper, int64_t spared, bool searches, int64
         are_gone &= child_kill_below(is_spared, &sparing, slice_s);
         for (int i = 0; i < KEEPER_DAEMONS; i++) { /* No caller waits for a killed daemon. */
             struct child *daemon = &keeper->daemons[i].child;
-            if (child_await(daemon, 0) && daemon->status == SIGKILL)
+            if (!child_await(daemon, 0))
+                continue;
+            session_leave(&keeper->daemons[i].session);
+            if (daemon->status == SIGKILL)
                 *daemon = (struct child){.pid = 0};
         }
         if ((!searches || leftovers_kill(&choice, slice_s) == 0) && are_gone)
@@ -314,6 +317,10 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
                                (char *)"-c",  command,     NULL};
     struct texts environment =
         orders_merge_environment(named ? json_object_get(order, "environment") : NULL);
+    struct session session = {.path = ""}; /* Without one, Open MPI chooses a place itself. */
+    if (!texts_get(&environment, SESSION_DAEMON_VARIABLE) &&
+        session_renew(&session, NULL) == ONWARD_OK)
+        texts_set(&environment, SESSION_DAEMON_VARIABLE, "%s", session.path);
     struct child_plan plan = {.arguments = named ? arguments : arguments + 2,
                               .environment = environment.at,
                               .input = CHILD_NULL,
@@ -331,7 +338,10 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
             entry++;
         keeper->daemons[entry].child = child;
         keeper->daemons[entry].caller = caller;
+        session_leave(&keeper->daemons[entry].session);
+        keeper->daemons[entry].session = session;
     } else {
+        session_remove(&session);
         dprintf(keeper->daemon_output[1], "onward-keeper: %s\n", error.text);
         tell_daemon_end(keeper, caller, NOT_EXECUTED);
     }
@@ -349,6 +359,7 @@ void orders_reap(struct keeper *keeper)
         if (!child_await(daemon, 0))
             continue;
         tell_daemon_end(keeper, keeper->daemons[i].caller, child_exit_code(daemon->status));
+        session_leave(&keeper->daemons[i].session);
         *daemon = (struct child){.pid = 0};
     }
     if (child_await(&keeper->preloader, 0))

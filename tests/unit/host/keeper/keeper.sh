@@ -111,12 +111,18 @@ time.sleep(600)' "$shared.mapped" >"$work/ready.${shared##*.}" & pids="$pids $!"
         done
     done
 fi
-# The session directory of a dead daemon is removed only if this user owns it. Linux has no PID this high.
-session=$work/prted.$(uname -n | cut -d. -f1).9999999
-mine=${session}1.$(id -u) foreign=${session}2.$(id -u)
-mkdir "$mine" "$foreign"
+# Each daemon gets a session directory. That of a dead daemon is removed only if this user owns it.
+foreign=$work/onward-prte.foreign
+mkdir "$foreign"
 chown $(($(id -u) + 1)) "$foreign" 2>/dev/null || foreign= # only root can give a directory away
-export TMPDIR="$work"; start; ask sweep '"before":1'; finish
+cp /bin/sleep "$work/prted"
+export TMPDIR="$work"; start
+# shellcheck disable=SC2016
+order '{"order":"daemon","caller":97,"command":"export ONWARD_INCARNATION=3; echo $PRTE_MCA_prte_remote_tmpdir_base >'"$work/place; setsid $work/prted 600 & until grep -q prted /proc/\$!/comm; do :; done"'"}' '"daemon":97,"status":0'
+mine=$(cat "$work/place")
+ask sweep '"before":3,"standby":true'
+[ -d "$mine" ] || fail "a running daemon has no session directory: $mine"
+finish
 [ ! -e "$mine" ] || fail "the session directory of a dead daemon is left"
 [ -z "$foreign" ] || [ -e "$foreign" ] || fail "the directory of another user was removed"
 # A daemon of Open MPI 4 makes the launcher's session directory on its own host, where nobody locks it.
