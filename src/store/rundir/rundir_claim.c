@@ -45,7 +45,9 @@ static int read_claim(const struct rundir *rundir, struct claim *claim, struct e
     int code = rundir_read_json(rundir, "incarnation.json", &root, error);
     if (code == ONWARD_ERR_NOT_FOUND)
         return ONWARD_OK;
-    if (code != ONWARD_OK)
+    if (code == ONWARD_ERR_CORRUPT)
+        root = NULL;
+    else if (code != ONWARD_OK)
         return code;
     json_int_t number = json_integer_value(json_object_get(root, "incarnation"));
     claim->start = json_integer_value(json_object_get(root, "start"));
@@ -54,9 +56,11 @@ static int read_claim(const struct rundir *rundir, struct claim *claim, struct e
     claim->has_lost_this_host = json_object_get(json_object_get(root, "lost_hosts"), host) != NULL;
     json_decref(root);
     if (number < 1)
-        return error_set(error, ONWARD_ERR_CORRUPT,
-                         "%s/incarnation.json: expected \"incarnation\" of at least 1",
-                         rundir->path);
+        return error_set(
+            error, ONWARD_ERR_CORRUPT,
+            "%s/incarnation.json: expected \"incarnation\" of at least 1. To continue the task, "
+            "write {\"incarnation\": N} into it, with the highest such N of events.jsonl",
+            rundir->path);
     claim->incarnation = number;
     return ONWARD_OK;
 }

@@ -93,8 +93,17 @@ int rundir_read_options(const struct rundir *rundir, struct task_record *record,
 {
     char path[PATH_MAX];
     int code = file_join(path, sizeof path, rundir->path, "options.yaml", error);
-    if (code == ONWARD_OK)
-        code = load(path, option_fields, record, error);
+    if (code != ONWARD_OK)
+        return code;
+    struct error problem;
+    code = load(path, option_fields, record, &problem);
+    if (code == ONWARD_ERR_CORRUPT)
+        return error_set(
+            error, code,
+            "%.700s. To continue the task, remove that file and give its options again",
+            problem.text);
+    if (code != ONWARD_OK && error)
+        *error = problem;
     return code == ONWARD_ERR_NOT_FOUND ? ONWARD_OK : code;
 }
 

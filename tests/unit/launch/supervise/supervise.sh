@@ -21,6 +21,8 @@ relaunches 0; grep -q -- --kept "$work/keeps/arguments" || fail "keeps: the resu
 says 'options.yaml: --detekt=.* is left out'
 sed -i 's/restarts=0/restarts=x/' "$work/keeps/options.yaml"
 refused 2 'keeps/options.yaml: --max-restarts x: expected a whole number' resume keeps
+: >"$work/keeps/options.yaml"
+refused 2 'keeps/options.yaml: .*remove that file and give its options again' resume keeps
 for STORY_LEAD in a aa aaa; do # One of them ends within a character, wherever the text is cut.
     export STORY_LEAD; run bar:"bar-$STORY_LEAD" 1 --max-restarts 0 --json; says '"state": *"failed"'; state failed
     grep -q '"event":"failed"' "$work/$task/events.jsonl" || fail "$task: the end is not logged"

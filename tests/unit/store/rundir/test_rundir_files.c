@@ -152,6 +152,7 @@ START_TEST(refuses_damaged_files)
                      ONWARD_ERR_CORRUPT);
     ck_assert(!complete);
     ck_assert_int_eq(rundir_claim(rundir, &incarnation, &error), ONWARD_ERR_CORRUPT);
+    ck_assert_ptr_nonnull(strstr(error.text, "To continue the task, write {"));
     ck_assert_int_eq(incarnation, 7);
     bool owned = true;
     ck_assert_int_eq(rundir_is_owned(rundir, &owned, &error), ONWARD_OK);
