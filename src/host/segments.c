@@ -8,12 +8,15 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/match.h"
 
-static const char *const prefixes[] = {"open_mpi_shmem_mmap.", "sm_segment.", NULL};
+#define RELOCATED "open_mpi_shmem_mmap." /* followed by the owner's PID */
+
+static const char *const prefixes[] = {RELOCATED, "sm_segment.", NULL};
 
 /* The kernel grants a read lease only while no process has the file open for writing, and a mapping
  * keeps its file open. An empty file is still being created. The holder of a lease gets a signal
@@ -41,6 +44,20 @@ void segments_remove(void)
             unlinkat(dirfd(entries), entry->d_name, 0); /* Another keeper may have been faster. */
         close(fd);
     }
+    if (entries)
+        closedir(entries);
+}
+
+/* The peers have mapped the segment in MPI_Init, and never open it again. */
+void segments_remove_of(pid_t member)
+{
+    char prefix[sizeof RELOCATED + 24];
+    const struct dirent *entry;
+    DIR *entries = opendir("/dev/shm");
+    snprintf(prefix, sizeof prefix, RELOCATED "%ld_", (long)member);
+    while (entries && (entry = readdir(entries)) != NULL)
+        if (begins_with(entry->d_name, prefix))
+            unlinkat(dirfd(entries), entry->d_name, 0); /* A keeper may have been faster. */
     if (entries)
         closedir(entries);
 }

@@ -41,6 +41,7 @@
 #include "host/programs/waiting.h"
 #include "host/rank/rank_report.h"
 #include "host/rank/rank_setup.h"
+#include "host/segments.h"
 #include "host/setup/stored_input.h"
 
 enum { NOT_STARTED = 1, NOT_EXECUTED = 127, LOOK_MS = 1000 };
@@ -178,7 +179,10 @@ static void keep(struct program *program, int orders, pid_t daemon)
     await_end(program, &child, signals, orders);
     if (!program->is_elastic)
         child_kill_below(NULL, NULL, kill_limit_s);
-    if (!rank_report_ended(&program->report, child.status))
+    bool is_reported = rank_report_ended(&program->report, child.status);
+    if (program->is_elastic && child.status != 0)
+        segments_remove_of(child.pid);
+    if (!is_reported)
         _exit(NOT_STARTED);
     child_exit_as(child.status);
 }
