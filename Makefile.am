@@ -119,7 +119,7 @@ include src/mpi/files.mk
 include src/runtime/files.mk
 
 # libonward: all of the above in one shared library, of which only onward_* and the wrappers of MPI and the C library can be seen.
-libc_wrappers = open open64 openat openat64 __open_2 __open64_2 __openat_2 __openat64_2 fopen fopen64 freopen freopen64
+libc_wrappers = bind open open64 openat openat64 __open_2 __open64_2 __openat_2 __openat64_2 fopen fopen64 freopen freopen64
 onward_parts = libruntime.la libonwardmpi.la libstore.la libcore.la libbase.la
 libonward_la_SOURCES =
 libonward_la_LIBADD = libintercept.la $(onward_parts)

@@ -31,6 +31,7 @@ libbase_la_SOURCES = \
 	src/base/file_head.h \
 	src/base/job_files.c \
 	src/base/job_files.h \
+	src/base/loopback.h \
 	src/base/nan.c \
 	src/base/nan.h \
 	src/base/texts.c \

@@ -20,9 +20,10 @@ bool ports_read(const char *variable, struct port_range *range)
 }
 
 /* The connections of the start before must not keep a small range busy. */
-static int listen_on(uint16_t wanted, int backlog, uint16_t *port)
+static int listen_on(uint32_t host, uint16_t wanted, int backlog, uint16_t *port)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(wanted)};
+    struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons(wanted), .sin_addr = {htonl(host)}};
     socklen_t size = sizeof address;
     int reuses = wanted != 0, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
@@ -40,13 +41,13 @@ static int listen_on(uint16_t wanted, int backlog, uint16_t *port)
 }
 
 /* The search goes downward, since Open MPI takes its ports from the range's beginning. */
-int ports_listen(int backlog, uint16_t *port)
+int ports_listen(bool is_local, int backlog, uint16_t *port)
 {
     struct port_range range = {0, 0};
     int fd = -1;
     if (!ports_read(PORTS_VARIABLE, &range))
         return errno = EINVAL, -1;
     for (long wanted = range.last; fd < 0 && wanted >= range.first; wanted--)
-        fd = listen_on((uint16_t)wanted, backlog, port);
+        fd = listen_on(is_local ? INADDR_LOOPBACK : INADDR_ANY, (uint16_t)wanted, backlog, port);
     return fd;
 }

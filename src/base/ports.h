@@ -19,8 +19,9 @@ struct port_range {
 /* Leaves *range unchanged if the variable is empty or not set. Returns false for a wrong value. */
 bool ports_read(const char *variable, struct port_range *range);
 
-/* Returns a non-blocking TCP socket that listens on all addresses, on a free port of the site's
- * range. Returns -1, with errno set, if there is none. */
-int ports_listen(int backlog, uint16_t *port);
+/* Returns a non-blocking TCP socket that listens on a free port of the site's range: on all
+ * addresses, or with `is_local` on the loopback address. Returns -1, with errno set, if there is
+ * none. */
+int ports_listen(bool is_local, int backlog, uint16_t *port);
 
 #endif

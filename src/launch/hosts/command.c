@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "base/job_step.h"
+#include "base/loopback.h"
 #include "base/ports.h"
 #include "base/process/captured_command.h"
 #include "base/shield.h"
@@ -178,6 +179,8 @@ static void add_guard(struct list *list, const char *guard)
     list->preload = list->text;
     const char *users = users_preload(list->settings);
     add_text(list, "LD_PRELOAD=%s%s%s", guard, *users ? ":" : "", users);
+    if (!list->settings->over)
+        add(list, LOOPBACK_VARIABLE "=1");
     const char *launcher = getenv(DAEMON_AGENT_VARIABLE);
     if (launcher && list->settings->over && command_outlives_hosts(list->settings))
         add_text(list, LOST_DAEMONS_VARIABLE "=%.108s", launcher);

@@ -87,7 +87,7 @@ static bool load_token(const char *path, char token[TOKEN_BYTES])
 static int listen_somewhere(char *port, size_t port_bytes)
 {
     uint16_t number = 0;
-    int fd = ports_listen(4, &number);
+    int fd = ports_listen(false, 4, &number);
     snprintf(port, port_bytes, "%u", number);
     return fd;
 }

@@ -16,6 +16,7 @@
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 
+#include "base/loopback.h"
 #include "preload/guard/lost_daemons.h"
 
 /* One end of a connection, in network order. An IPv4 address within IPv6 counts as IPv4. */
@@ -158,6 +159,17 @@ __attribute__((visibility("default"))) int accept(int listener, __SOCKADDR_ARG a
     return -1;
 }
 
+static bool has_one_host;
+
+/* No daemon will call an mpirun that has one host. */
+__attribute__((visibility("default"))) loopback_binder confined_bind __asm__("bind");
+
+int confined_bind(int fd, const struct sockaddr *address, socklen_t size)
+{
+    loopback_binder *next = (loopback_binder *)(uintptr_t)dlsym(RTLD_NEXT, "bind");
+    return has_one_host ? loopback_bind(next, fd, address, size) : next(fd, address, size);
+}
+
 /* The library passes through a site's wrappers to the program that starts the ranks. The ranks do
  * not get it, so that their own servers admit whom they like. */
 __attribute__((constructor)) static void stay_out_of_ranks(void)
@@ -165,5 +177,7 @@ __attribute__((constructor)) static void stay_out_of_ranks(void)
     if (!dlsym(RTLD_DEFAULT, "prte_init") && !dlsym(RTLD_DEFAULT, "orte_init"))
         return;
     free(guard_leave_preload());
+    has_one_host = getenv(LOOPBACK_VARIABLE) != NULL;
+    unsetenv(LOOPBACK_VARIABLE);
     lost_daemons_begin();
 }

@@ -3,7 +3,8 @@
  * These programs start processes for whoever connects to their TCP ports. PMIx believes the user ID
  * that a caller states, and has no setting against that. So the library stands in front of
  * accept(), and asks the kernel who owns the other end. The kernel knows that only for a caller on
- * the same host. */
+ * the same host. An mpirun without other hosts listens on the loopback address alone
+ * (base/loopback.h). */
 #ifndef GUARD_GUARD_H
 #define GUARD_GUARD_H
 

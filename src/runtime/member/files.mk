@@ -14,6 +14,7 @@ libruntime_la_SOURCES += \
 	src/runtime/member/marks.c \
 	src/runtime/member/marks.h \
 	src/runtime/member/messages.h \
+	src/runtime/member/mpi_ports.c \
 	src/runtime/member/mpirun_status.c \
 	src/runtime/member/mpirun_status.h \
 	src/runtime/member/occupant.h \

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/background.h"
+#include "base/loopback.h"
 #include "base/ports.h"
 #include "runtime/partner/partner_wire.h"
 
@@ -25,7 +26,7 @@ enum { BACKLOG = 1024, STOP_LIMIT_S = 2 };
 static void find_addresses(struct partner_address *address)
 {
     struct interface list[INTERFACES_MAX];
-    address->count = (uint16_t)interfaces_find(list);
+    address->count = loopback_is_chosen() ? 0 : (uint16_t)interfaces_find(list);
     for (int i = 0; i < address->count; i++)
         address->hosts[i] = list[i].address;
     if (address->count == 0) /* without a network, all members are on this machine */
@@ -35,7 +36,7 @@ static void find_addresses(struct partner_address *address)
 static int open_port(struct partner *partner, struct error *error)
 {
     uint16_t port;
-    if ((partner->listen_fd = ports_listen(BACKLOG, &port)) < 0 ||
+    if ((partner->listen_fd = ports_listen(loopback_is_chosen(), BACKLOG, &port)) < 0 ||
         fcntl(partner->listen_fd, F_SETFL, O_NONBLOCK) != 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "cannot listen for copies of shards");
     partner->address.port = port;
