@@ -57,9 +57,14 @@ static const char *const line_beginnings[] = {"PRTE has lost communication",
                                               "LAUNCHER JOB OBJECT NOT FOUND",
                                               NULL};
 
-static bool is_dashed(const char *line, size_t bytes)
+/* A daemon that finds its mpirun gone blames a firewall, between shorter lines. Programs print
+ * those too, so such a block ends at once unless it begins with these words. */
+enum { SHORT_DASHES = 60 };
+static const char no_connection[] = "unable to complete a TCP connection";
+
+static bool is_dashed(const char *line, size_t bytes, size_t dashes)
 {
-    return bytes == NOISE_DASHES && strspn(line, "-") >= NOISE_DASHES;
+    return bytes == dashes && strspn(line, "-") >= dashes;
 }
 
 /* line ends with a NUL. */
@@ -143,7 +148,7 @@ void noise_end(struct noise *noise, void (*show)(void *context, const char *text
 static void close_block(struct noise *noise,
                         void (*show)(void *context, const char *text, size_t bytes), void *context)
 {
-    if (!contains_any(noise->block, block_words))
+    if (!contains_any(noise->block, block_words) && !strstr(noise->block, no_connection))
         noise_end(noise, show, context);
     noise->block_bytes = 0;
 }
@@ -157,9 +162,10 @@ void noise_line(struct noise *noise, const char *line, size_t bytes,
         bytes--;
     }
     if (noise->block_bytes) {
-        if (noise->block_bytes + bytes + 2 <= sizeof noise->block) {
+        if (noise->block_bytes + bytes + 2 <= sizeof noise->block &&
+            (noise->block_bytes != SHORT_DASHES + 1 || strstr(line, no_connection))) {
             hold(noise, line, bytes);
-            if (is_dashed(line, bytes))
+            if (is_dashed(line, bytes, strspn(noise->block, "-")))
                 close_block(noise, show, context);
             return;
         }
@@ -167,7 +173,7 @@ void noise_line(struct noise *noise, const char *line, size_t bytes,
     }
     bool belongs = noise->empty_follows && bytes == 0;
     noise->empty_follows = false;
-    if (is_dashed(line, bytes))
+    if (is_dashed(line, bytes, NOISE_DASHES) || is_dashed(line, bytes, SHORT_DASHES))
         hold(noise, line, bytes);
     else if (is_of_closed_socket(noise, line) || is_of_left_out(noise, line) || is_noise(line))
         noise->empty_follows = !strncmp(line, "NBC_", 4); /* libnbc adds an empty line */

@@ -198,6 +198,7 @@ START_TEST(tells_the_end)
 END_TEST
 
 #define DASHES "--------------------------------------------------------------------------"
+#define SHORT_DASHES "------------------------------------------------------------"
 
 /* Lines in, lines shown. */
 static const struct {
@@ -211,6 +212,10 @@ static const struct {
             "\nPRTE has lost communication with a remote daemon.\n" DASHES "\nb\n",
      "b\n"},
     {DASHES "\nmy own table\n" DASHES "\n", DASHES "\nmy own table\n" DASHES "\n"},
+    {SHORT_DASHES "\nA daemon was unable to complete a TCP connection\nto another daemon:\n"
+                  "This is usually caused by a firewall\n" SHORT_DASHES "\nb\n",
+     "b\n"},
+    {SHORT_DASHES "\nmpirun\n" SHORT_DASHES "\n", SHORT_DASHES "\nmpirun\n" SHORT_DASHES "\n"},
     {DASHES "\nnever closed\n", DASHES "\nnever closed\n"},
     {"-----\nshort dashes\n-----\n", "-----\nshort dashes\n-----\n"},
     {DASHES "-\nPMIx\n" DASHES "-\nb\n", DASHES "-\nPMIx\n" DASHES "-\nb\n"},
