@@ -268,7 +268,8 @@ static bool read_arguments(int argc, char **argv, struct program *program)
         program->arguments = argv + 3;
     } else if (argc > 1 && !strcmp(argv[1], RANK_ELASTIC)) {
         program->is_elastic = true;
-        program->arguments++;
+        for (char **word = ++program->arguments; *word; word++)
+            *word += begins_with(*word, RANK_ESCAPE);
     } else if (argc > 1 && !strcmp(argv[1], RANK_OF_STEP)) {
         program->is_of_step = true;
         program->arguments++;

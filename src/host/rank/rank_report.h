@@ -15,6 +15,9 @@
 
 /* The first argument of onward-rank for a program that uses libonward. */
 #define RANK_ELASTIC "--elastic"
+/* mpirun acts on some of its options even behind the program's name, and rewrites them there. So
+ * behind RANK_ELASTIC, this stands before each word that begins with "--" or with itself. */
+#define RANK_ESCAPE "\\"
 
 struct rank_report {
     bool may_lack_room; /* A notice informs the launcher, or the job step starts again. */

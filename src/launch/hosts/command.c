@@ -28,6 +28,7 @@
 
 #include "base/job_step.h"
 #include "base/loopback.h"
+#include "base/match.h"
 #include "base/ports.h"
 #include "base/process/captured_command.h"
 #include "base/shield.h"
@@ -340,6 +341,8 @@ static void add_place(struct list *list, const struct command_settings *settings
 static size_t text_room(const struct command_settings *settings)
 {
     size_t bytes = TEXT_BYTES + (settings->session ? strlen(settings->session) : 0);
+    for (uint32_t i = 0; i < settings->program_count; i++)
+        bytes += strlen(settings->program[i]) + sizeof RANK_ESCAPE;
     if (settings->guard)
         bytes +=
             (1 + 2 * ESCAPE_BYTES) * (strlen(settings->guard) + strlen(users_preload(settings)));
@@ -430,6 +433,21 @@ static void add_hydra(struct list *list, const struct command_settings *settings
     add_text(list, "%.*s", (int)strcspn(over->agent, " "), over->agent);
 }
 
+static void add_program(struct list *list, const struct command_settings *settings)
+{
+    if (settings->parent) {
+        add(list, settings->parent);
+        add(list, RANK_ELASTIC);
+    }
+    for (uint32_t i = 0; i < settings->program_count; i++) {
+        const char *word = settings->program[i];
+        if (settings->parent && (begins_with(word, "--") || begins_with(word, RANK_ESCAPE)))
+            add_text(list, RANK_ESCAPE "%s", word);
+        else
+            add(list, word);
+    }
+}
+
 int command_build(const struct command_settings *settings, char ***command, struct error *error)
 {
     size_t room =
@@ -455,11 +473,7 @@ int command_build(const struct command_settings *settings, char ***command, stru
     }
     (list.dialect->is_hydra ? add_hydra : add_open_mpi)(&list, settings);
     add_all(&list, settings->mpirun_arguments, settings->mpirun_argument_count);
-    if (settings->parent) {
-        add(&list, settings->parent);
-        add(&list, RANK_ELASTIC);
-    }
-    add_all(&list, settings->program, settings->program_count);
+    add_program(&list, settings);
     list.items[list.count] = NULL;
     *command = list.items;
     return ONWARD_OK;
