@@ -75,5 +75,5 @@ bool hang_is_at_end(struct supervisor *s)
 {
     note_step(s);
     return s->policy.end_idle_s > 0 &&
-           s->now_s > larger(s->run.hang.quiet_since_s, s->since_s) + s->policy.end_idle_s;
+           s->now_s >= larger(s->run.hang.quiet_since_s, s->since_s) + s->policy.end_idle_s;
 }

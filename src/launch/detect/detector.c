@@ -360,7 +360,9 @@ static void tell_newcomers(struct detector *detector, const struct run_status *s
             continue;
         process->is_told = true;
         if (notice->rank >= 0 || !is_failure ||
-            beats_is_accounted(detector->beats, notice->host, notice->pid))
+            beats_is_accounted(detector->beats, notice->host, notice->pid) ||
+            beats_is_lost(detector->beats, notice->host, notice->pid) ||
+            find_in_roster(detector, notice->host, notice->pid, &(struct run_member){.rank = -1}))
             continue;
         exits_describe(process, -1, 1, how, sizeof how);
         snprintf(text, sizeof text, "%s before it had joined", how);

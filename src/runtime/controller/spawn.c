@@ -337,7 +337,7 @@ static int spawn_watched(struct onward *ow, const struct command *command,
 static int spawn_on(struct onward *ow, const struct command *command, const char *hosts,
                     uint32_t count, struct error *error)
 {
-    struct spawn_notes notes;
+    struct spawn_notes notes = {.end_key = ""};
     int32_t *ranks = choose_ranks(ow, count);
     struct newcomer_watch watch = {
         .lost_hosts = ow->lost_hosts, .hosts = hosts, .end_key = notes.end_key};
