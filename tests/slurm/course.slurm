@@ -20,7 +20,7 @@ prepare() { # PROGRAM: builds it, and writes its input
         mpicc "$course/regression.c" -o regression $link ;;
     rod)
         awk 'BEGIN { print 3000, 200, 0.25; for (i = 0; i < 200; i++) print 50 + 50 * sin(i / 7) }' >input
-        mpifort "$source/include/onward.f90" "$course/rod.f90" -o rod $link ;;
+        mpifort -fallow-argument-mismatch -w "$source/include/onward.f90" "$course/rod.f90" -o rod $link ;;
     solver)
         awk 'BEGIN { print 1500, 16; for (i = 0; i < 256; i++) print (i % 17 == 0) + sin(i * i) / 20000 }' >input
         # shellcheck disable=SC2046

@@ -65,6 +65,8 @@ await 100 is_over "$job"
 [ "$(record "$job" JobState)" != COMPLETED ] || fail "the job is COMPLETED without a result"
 left=$(on n0 'ls -d /dev/shm/sm_segment* /tmp/prterun* 2>/dev/null' || true)
 [ -z "$left" ] || fail "left on n0: $left"
+# No mpirun ends its own srun, which here waits for the dead node. At a site the job's cgroup does.
+on n0 "pkill -KILL -f '^srun --external-launcher'" || true
 
 outlives() { # TASK NODE WORKERS: the workers after the node's crash
     await_step 100 "$1" 20
