@@ -17,7 +17,7 @@ from onward._runtime.alone import Alone
 torch = pytest.importorskip("torch")
 if not torch.distributed.is_available():
     pytest.skip("needs torch.distributed", allow_module_level=True)
-from onward._torch import connection  # noqa: E402
+from onward._torch import connection, torch_private  # noqa: E402
 from onward._sums import group_sum  # noqa: E402
 
 nn = torch.nn
@@ -196,3 +196,12 @@ def test_a_process_ends_although_a_peer_stays_silent(tmp_path):
     result = subprocess.run([sys.executable, "-c", program, tmp_path], stdout=subprocess.PIPE, timeout=300,
                             env={**os.environ, "GLOO_SOCKET_IFNAME": "lo"}, text=True, check=True)
     assert result.stdout == "the group was closed | the group was closed\n"
+
+
+def test_workers_share_a_gpu_only_if_nccl_sees_one_host(monkeypatch):
+    monkeypatch.setattr(torch.cuda, "get_device_properties", lambda _device: types.SimpleNamespace(uuid="a"))
+    names = []
+    for host in "first", "first", "second":
+        monkeypatch.setenv("NCCL_HOSTID", host)
+        names.append(torch_private.name_gpu(torch.device("cuda", 0)))
+    assert names[0] == names[1] != names[2]

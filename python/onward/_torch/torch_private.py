@@ -101,9 +101,13 @@ def count_gpus_of_driver() -> int:
 
 
 def name_gpu(device: torch.device) -> str:
-    """A text that no other GPU has. Before PyTorch 2.5 the properties have no UUID."""
+    """A text that no other GPU has. Before PyTorch 2.5 the properties have no UUID.
+
+    NCCL takes one GPU for several if its processes differ in NCCL_HOSTID.
+    """
     uuid = getattr(torch.cuda.get_device_properties(device), "uuid", None)
-    return str(uuid or (socket.gethostname(), os.environ.get("CUDA_VISIBLE_DEVICES"), device.index))
+    name = str(uuid or (socket.gethostname(), os.environ.get("CUDA_VISIBLE_DEVICES"), device.index))
+    return name + os.environ.get("NCCL_HOSTID", "")
 
 
 def own_tensors(module: torch.nn.Module) -> Iterator[Tuple[str, Any, bool]]:
