@@ -101,6 +101,9 @@ EXTRA_DIST += bench/trainers.py bench/trainers_train.py
 EXTRA_DIST += bench/scripts.py bench/scripts_start.py bench/scripts_train.py bench/large.py bench/large_train.py
 EXTRA_DIST += bench/scripts-slurm bench/scripts_whole.py bench/scripts_workloads.py
 
+# Trainings at real sizes on one GPU; see doc/users/reference/bench.md.
+EXTRA_DIST += bench/gpu.py bench/gpu_train.py
+
 # What onward adds to a job step; see doc/users/reference/bench.md. It needs root.
 bench-job-steps: all
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/job-steps
