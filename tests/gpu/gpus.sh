@@ -15,8 +15,8 @@ use_double() {
     export GPU_DOUBLE_DEVICES="$1" GPU_DOUBLE_SOCKETS="$work/sockets"
 }
 has_gpus() { [ "$(nvidia-smi -L 2>/dev/null | grep -c '^GPU')" -ge "$1" ]; } # COUNT
-# use_gpus COUNT: real ones if this machine has so many, or else the double's
-use_gpus() { has_gpus "$1" || use_double "$1"; }
+# use_gpus COUNT: real ones if this machine has so many, or else the double's; but see nccl.mpi
+use_gpus() { [ -n "${ONE_GPU_AS_MANY:-}" ] || has_gpus "$1" || use_double "$1"; }
 # has_sharding: onward refuses FSDP2 and ZeRO-1 under PyTorch 2.11
 has_sharding() { "$python" -c 'import importlib.metadata as m; exit(m.version("torch").startswith("2.11."))'; }
 has_double() { [ -n "${GPU_DOUBLE_BUILD:-}" ]; }

@@ -13,6 +13,9 @@ NOTES, WORDS = pathlib.Path(sys.argv[1]), sys.argv[2:]
 NOTES.mkdir(exist_ok=True)
 has = WORDS.__contains__
 double = sys.modules.get("gpu_double")  # None on real GPUs
+if "ONE_GPU_AS_MANY" in os.environ:  # NCCL refuses two ranks on one GPU only if they name the same host.
+    os.environ["NCCL_HOSTID"] = f"host{os.getpid()}"
+    torch.cuda.set_device = lambda _device, set_device=torch.cuda.set_device: set_device(0)
 
 
 def number(default):
