@@ -57,9 +57,11 @@ static const char *const line_beginnings[] = {"PRTE has lost communication",
                                               "LAUNCHER JOB OBJECT NOT FOUND",
                                               NULL};
 
-/* A daemon that finds its mpirun gone blames a firewall, between shorter lines. Programs print
- * those too, so such a block ends at once unless it begins with these words. */
-enum { SHORT_DASHES = 60 };
+/* mpirun blames a firewall for a daemon that has not started, and so does a daemon that finds
+ * mpirun gone. Programs print the shorter lines around those reports too, so such a block ends at
+ * once unless it begins with a daemon. */
+#define SHORT_LINE "------------------------------------------------------------\n"
+enum { SHORT_DASHES = sizeof SHORT_LINE - 2 };
 static const char no_connection[] = "unable to complete a TCP connection";
 
 static bool is_dashed(const char *line, size_t bytes, size_t dashes)
@@ -129,6 +131,17 @@ bool noise_lost_host(const char *line, char *host, size_t host_bytes)
     return true;
 }
 
+size_t noise_find_report(const char *bytes, size_t size, size_t *length)
+{
+    static const char opening[] = SHORT_LINE "A daemon failed to report back";
+    static const char closing[] = "try again.\n" SHORT_LINE;
+    const char *begin = memmem(bytes, size, opening, sizeof opening - 1);
+    const char *end =
+        begin ? memmem(begin, (size_t)(bytes + size - begin), closing, sizeof closing - 1) : NULL;
+    *length = end ? (size_t)(end - begin) + sizeof closing - 1 : 0;
+    return end ? (size_t)(begin - bytes) : size;
+}
+
 static void hold(struct noise *noise, const char *line, size_t bytes)
 {
     memcpy(noise->block + noise->block_bytes, line, bytes);
@@ -163,7 +176,7 @@ void noise_line(struct noise *noise, const char *line, size_t bytes,
     }
     if (noise->block_bytes) {
         if (noise->block_bytes + bytes + 2 <= sizeof noise->block &&
-            (noise->block_bytes != SHORT_DASHES + 1 || strstr(line, no_connection))) {
+            (noise->block_bytes != SHORT_DASHES + 1 || strstr(line, " daemon "))) {
             hold(noise, line, bytes);
             if (is_dashed(line, bytes, strspn(noise->block, "-")))
                 close_block(noise, show, context);

@@ -23,6 +23,10 @@ struct noise {
 void noise_line(struct noise *noise, const char *line, size_t bytes,
                 void (*show)(void *context, const char *text, size_t bytes), void *context);
 
+/* mpirun writes one message to standard output, in one piece: that a daemon has not started.
+ * Returns where the first such report begins, and its length; without one, `size` and 0. */
+size_t noise_find_report(const char *bytes, size_t size, size_t *length);
+
 /* Returns true, and copies the host's name, if mpirun reports a lost daemon in this line. */
 bool noise_lost_host(const char *line, char *host, size_t host_bytes);
 

@@ -1,5 +1,5 @@
 /* output.c - what mpirun writes, cut into lines. A line longer than the buffer is passed on in
- * pieces. mpirun itself writes to standard error, so a viewer may take standard output verbatim. */
+ * pieces. A viewer may take standard output verbatim, apart from mpirun's one message there. */
 #include "launch/follow/output.h"
 
 #include <errno.h>
@@ -66,6 +66,15 @@ static void end_line(struct output *output)
     output->line_bytes = 0;
 }
 
+static void pass_on(const struct output *output, const char *bytes, size_t size)
+{
+    for (size_t at = 0, before, length; at < size; at += before + length) {
+        before = noise_find_report(bytes + at, size - at, &length);
+        if (before > 0)
+            output->viewer->bytes(output->viewer->context, bytes + at, before);
+    }
+}
+
 void output_take(struct output *output, const char *bytes, size_t size)
 {
     if (!output->viewer) /* No mpirun has been started, so no program can have written this. */
@@ -74,7 +83,7 @@ void output_take(struct output *output, const char *bytes, size_t size)
     ssize_t logged = output->log >= 0 ? write(output->log, bytes, size) : 0;
     (void)logged;
     if (is_verbatim(output) && !output->is_muted)
-        output->viewer->bytes(output->viewer->context, bytes, size);
+        pass_on(output, bytes, size);
     for (size_t i = 0; i < size; i++) {
         if (bytes[i] != '\n')
             output->line[output->line_bytes++] = bytes[i];

@@ -200,6 +200,21 @@ END_TEST
 #define DASHES "--------------------------------------------------------------------------"
 #define SHORT_DASHES "------------------------------------------------------------"
 
+#define REPORT                                                                                     \
+    SHORT_DASHES "\nA daemon failed to report back after being spawned.\nunable to complete a "    \
+                 "TCP connection\n\ntry again.\n" SHORT_DASHES "\n"
+
+START_TEST(finds_the_report_on_standard_output)
+{
+    static const char bytes[] = "a\0b" REPORT "c";
+    size_t length;
+    ck_assert_uint_eq(noise_find_report(bytes, sizeof bytes - 1, &length), 3);
+    ck_assert_uint_eq(length, strlen(REPORT));
+    ck_assert_uint_eq(noise_find_report(bytes, 100, &length), 100);
+    ck_assert_uint_eq(length, 0);
+}
+END_TEST
+
 /* Lines in, lines shown. */
 static const struct {
     const char *lines, *shown;
@@ -216,6 +231,7 @@ static const struct {
                   "This is usually caused by a firewall\n" SHORT_DASHES "\nb\n",
      "b\n"},
     {SHORT_DASHES "\nmpirun\n" SHORT_DASHES "\n", SHORT_DASHES "\nmpirun\n" SHORT_DASHES "\n"},
+    {REPORT "b\n", "b\n"},
     {DASHES "\nnever closed\n", DASHES "\nnever closed\n"},
     {"-----\nshort dashes\n-----\n", "-----\nshort dashes\n-----\n"},
     {DASHES "-\nPMIx\n" DASHES "-\nb\n", DASHES "-\nPMIx\n" DASHES "-\nb\n"},
@@ -307,6 +323,7 @@ int main(void)
     LOOP(tests, tells_where_a_relaunch_goes_on, resumptions);
     LOOP(tests, tells_the_end, ends);
     LOOP(tests, shows_what_is_the_programs, outputs);
+    tcase_add_test(tests, finds_the_report_on_standard_output);
     tcase_add_test(tests, shows_the_line_behind_a_message_of_mpirun);
     tcase_add_test(tests, shows_a_block_that_grows_too_long);
     suite_add_tcase(suite, tests);
