@@ -59,7 +59,7 @@ mpirun --with-ft ulfm $training
 END
 await 100 is_logged "$first" epoch ".incarnation == 2 and .resume_step == $stopped_at"
 "$lab" crash n2
-await 100 grep -q "lost communication" "$work/crash.log"
+await 100 grep -q Killed "$work/crash.log"
 mark_down n2
 await 100 is_over "$job"
 [ "$(record "$job" JobState)" != COMPLETED ] || fail "the job is COMPLETED without a result"
