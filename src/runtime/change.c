@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/message.h"
+#include "base/say.h"
 #include "runtime/change.h"
 #include "runtime/change_pass.h"
 #include "runtime/controller/traces.h"
@@ -442,6 +443,8 @@ static void end_setup(struct onward *ow)
               "be lost: broadcast the data, and choose a worker's share by role.first and "
               "role.count",
               setup_find_scatter());
+    if (ow->control && !getenv("ONWARD_INCARNATION")) /* Programs often ignore onward_text. */
+        say("%s", ow->error.text);
     refusals_note(ow, REFUSED_ARRAY, "", ONWARD_ERR_INPUT);
 }
 
