@@ -91,12 +91,24 @@ bool verify_is_on(const struct onward *ow)
     return ow->verify && !ow->verify->lacks_room && ow->array_count > 0 && !read_only_any(ow);
 }
 
+/* Members are numbered from 1 without a gap. */
+static bool has_lost_member(const struct seats *seats)
+{
+    for (uint32_t i = 0; i < seats->count; i++)
+        if (seats->list[i].member > seats->count)
+            return true;
+    return false;
+}
+
+/* A proof moves all shards twice more, and each worker builds its grid and loads its data again. A
+ * task that only grows is spared that. */
 bool verify_needs_proof(const struct onward *ow)
 {
     const struct verify_proof *proof = &ow->verify->proof;
-    return !proof->is_done && !proof->is_impossible &&
-           (transport_was_spawned(ow->transport) ||
-            (ow->role.epoch == 1 && setup_may_depend_on_rank()));
+    if (proof->is_done || proof->is_impossible)
+        return false;
+    return transport_was_spawned(ow->transport) ? !shards_any(ow) || has_lost_member(&ow->seats)
+                                                : ow->role.epoch == 1 && setup_may_depend_on_rank();
 }
 
 void verify_leave_proof(struct onward *ow)
