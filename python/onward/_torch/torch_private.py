@@ -100,6 +100,11 @@ def count_gpus_of_driver() -> int:
     return torch._C._cuda_getDeviceCount()
 
 
+def list_used_gpus() -> List[int]:
+    """The GPUs on which this process has a context. A call on any other would make one, and take memory."""
+    return list(filter(torch._C._cuda_hasPrimaryContext, range(torch.cuda.device_count())))
+
+
 def name_gpu(device: torch.device) -> str:
     """A text that no other GPU has. Before PyTorch 2.5 the properties have no UUID.
 

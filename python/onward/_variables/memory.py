@@ -66,8 +66,16 @@ def owns_its_bytes(storage: Any) -> bool:
         return False
 
 
+def _await_downloads(data: Any) -> Any:
+    """A GPU may still be writing pinned memory, after a copy with non_blocking=True on any of its streams."""
+    if torch.cuda.is_initialized() and data.is_cpu and data.is_pinned():
+        for gpu in torch_private.list_used_gpus():
+            torch.cuda.synchronize(gpu)
+    return data
+
+
 def storage_bytes(storage: Any) -> Any:
-    return torch.empty(0, dtype=torch.uint8, device=storage.device).set_(storage)
+    return _await_downloads(torch.empty(0, dtype=torch.uint8, device=storage.device).set_(storage))
 
 
 def bytes_as_tensor(data: bytes) -> Any:
@@ -78,7 +86,7 @@ def array_bytes(array: Any) -> Any:
     """Shares the memory of a contiguous and writable array."""
     numpy = sys.modules["numpy"]
     flat = numpy.require(array, requirements=["C", "W", "E"]).reshape(-1)
-    return torch.frombuffer(flat.view("uint8"), dtype=torch.uint8) if flat.nbytes else \
+    return _await_downloads(torch.frombuffer(flat.view("uint8"), dtype=torch.uint8)) if flat.nbytes else \
         torch.empty(0, dtype=torch.uint8, device="cpu")
 
 

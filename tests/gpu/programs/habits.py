@@ -5,6 +5,7 @@ lazy_graph  captures that graph in the loop, after three steps
 numbered    names its GPU in each call, and never makes it the current one
 lstm        has dropout between the layers of an LSTM, whose random state is cuDNN's
 reseeded    the same, and seeds the generators behind every fourth step
+downloads   collects numbers with non_blocking=True, also in a second stream and as arrays, and reads them at the end
 """
 import torch
 from torch import nn
@@ -62,11 +63,31 @@ if has("graph"):
     for _ in range(3):
         compute()
     train.capture()
-total = 0.0
+total, fetched, side = 0.0, [], torch.cuda.Stream() if has("downloads") else None
+
+
+def fetch_late(tensor):
+    if double:
+        double.stall(0.05)
+    else:
+        torch.cuda._sleep(10 ** 8)
+    return tensor.to("cpu", non_blocking=True)
+
+
 for step in range(50):
     x.copy_(torch.randn(8, 16))
     total += train().item()
     if has("reseeded") and step % 4 == 3:
         torch.manual_seed(step)
     pace(step)
+    if side:
+        norm = model[0].weight.detach().abs().sum().reshape(1)
+        fetched.append(fetch_late(norm))
+        side.wait_stream(torch.cuda.current_stream())
+        with torch.cuda.stream(side):
+            fetched.append(fetch_late(norm).numpy())
+        norm.record_stream(side)
+if side:
+    torch.cuda.synchronize()
+    total += sum(each.item() for each in fetched)
 report(model, total=total, contexts=double.counts()["contexts"] if double else 0)
