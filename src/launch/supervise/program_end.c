@@ -38,6 +38,8 @@ static void read_members(struct program_end *end)
 {
     char key[KEY_BYTES];
     struct run_members members;
+    if (end->members)
+        return;
     end->members = json_object();
     bool is_current =
         rundir_read_members(end->task->settings->rundir, &members, NULL) == ONWARD_OK &&
@@ -77,8 +79,7 @@ void program_end_look(struct program_end *end)
     const struct exits *exits = &end->monitor->detector.exits;
     if (!end->task->settings->awaits_program || !end->task->watch.complete)
         return;
-    if (!end->members)
-        read_members(end);
+    read_members(end);
     detector_listen(&end->monitor->detector);
     end->runs = exits->count > 0 && exits->count < end->monitor->mpirun->rank_count;
     end->spawned_runs = false;
@@ -136,8 +137,7 @@ void program_end_judge(struct program_end *end, bool has_lost_host)
     const struct child *mpirun = &end->monitor->mpirun->child;
     if (!end->task->settings->awaits_program)
         return;
-    if (!end->members)
-        read_members(end);
+    read_members(end);
     const struct process_exit *process = find_first_failure(end);
     if (process) {
         const struct notice *notice = &process->notice;
