@@ -7,6 +7,7 @@
  *              history.jsonl    append only           metrics.jsonl    by the Python module
  *              members.json     at each epoch         logs/            one file a member
  *              requests/        operator requests     options.yaml     as started
+ *              outcome.json     the status's texts, which other users must not read
  *              ckpt/ result.h5  see checkpoint.h and result.h
  *
  * Every file that is not append-only is written to a temporary name, synced and renamed, so that a

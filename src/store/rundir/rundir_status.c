@@ -1,11 +1,18 @@
 /* rundir_status.c - status.json, which is replaced atomically several times a second. The file is
- * not synced, because the controller cannot wait for a disk. */
+ * not synced, because the controller cannot wait for a disk.
+ *
+ * Other users may read status.json. A task's outcome may quote the program's output, and so a
+ * secret. Its texts therefore go into a private file, which the status names in their place. */
 #include <math.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_internal.h"
+
+#define OUTCOME_FILE "outcome.json"
+static const char outcome_is_apart[] = "see " OUTCOME_FILE;
 
 /* The scalar fields of status.json, in the file's order. INT64 and COUNT fields are required. */
 static const struct field {
@@ -136,10 +143,18 @@ int rundir_write_status(struct rundir *rundir, const struct run_status *status, 
     struct run_status now = *status;
     struct fence fence = rundir_fence(rundir);
     time_text(now.time, sizeof now.time);
-    run_file_mend_text(now.text);
-    run_file_mend_text(now.told);
-    int code =
-        rundir_write_unsynced(rundir, "status.json", rundir_encode_status(&now), &fence, error);
+    int code = ONWARD_OK;
+    if (*now.text || *now.told) {
+        code = rundir_write_unsynced(rundir, OUTCOME_FILE,
+                                     json_pack("{s:s, s:s}", "text", run_file_mend_text(now.text),
+                                               "told", run_file_mend_text(now.told)),
+                                     &fence, error);
+        snprintf(now.text, sizeof now.text, "%s", outcome_is_apart);
+        now.told[0] = '\0';
+    }
+    if (code == ONWARD_OK)
+        code =
+            rundir_write_unsynced(rundir, "status.json", rundir_encode_status(&now), &fence, error);
     return code == ONWARD_OK ? rundir_write_kept(rundir, error) : code;
 }
 
@@ -230,6 +245,16 @@ static int decode_status(json_t *root, struct run_status *status, json_error_t *
     return 0;
 }
 
+/* A user who may not read the outcome keeps the reference to it. */
+static void add_outcome(const struct rundir *rundir, json_t *root)
+{
+    const char *text = json_string_value(json_object_get(root, "text"));
+    json_t *outcome;
+    if (text && !strcmp(text, outcome_is_apart) &&
+        rundir_read_json(rundir, OUTCOME_FILE, &outcome, NULL) == ONWARD_OK)
+        json_object_update_new(root, outcome);
+}
+
 int rundir_read_status(const struct rundir *rundir, struct run_status *status, struct error *error)
 {
     json_t *root;
@@ -237,6 +262,7 @@ int rundir_read_status(const struct rundir *rundir, struct run_status *status, s
     int code = rundir_read_json(rundir, "status.json", &root, error);
     if (code != ONWARD_OK)
         return code;
+    add_outcome(rundir, root);
     int failed = decode_status(root, status, &problem);
     json_decref(root);
     if (failed)

@@ -18,8 +18,12 @@ file_holds() {
     [ "$(query "$@" "$json_file")" = true ] || { json_denied=$json_question; return 1; }
 }
 
-status_of() { json "$work/$1/status.json" ".$2"; }                       # TASK KEY
-status_is() { file_holds "$work/$1/status.json" "$2"; }                       # TASK CONDITION
+# The next two see the status as its owner does: with the texts of outcome.json.
+outcome_file() { if grep -qs 'see outcome.json' "$work/$1/status.json"; then echo "$work/$1/outcome.json"; else echo /dev/null; fi; }
+status_of() { # TASK KEY
+    [ ! -s "$work/$1/status.json" ] || query --slurpfile outcome "$(outcome_file "$1")" ". + \$outcome[0] | (.$2) | values" "$work/$1/status.json"
+}
+status_is() { file_holds "$work/$1/status.json" ". + \$outcome[0] | ($2)" --slurpfile outcome "$(outcome_file "$1")"; } # TASK CONDITION
 pids_of() { json "$work/$1/members.json" ".members[] | select(${2:-true}) | .pid"; } # TASK [CONDITION]
 
 # Lines that are no JSON objects are skipped: the last one may be half written.
