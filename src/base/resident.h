@@ -8,8 +8,8 @@
 /* A relay that was forked for onward-rank has that process's ID here, since it is not the child. */
 #define PARENT_VARIABLE "PARENT_OF_ONWARD"
 
-/* A resident program that opens its task by libonward, as the Python module of an earlier release
- * does, exits with this status. The launcher then starts it as an MPI process. */
+/* A resident program that opens its task by libonward, as through a compiled extension,
+ * exits with this status. The launcher then starts it as an MPI process. */
 enum { EXIT_NEEDS_MPI = 86 };
 
 #endif

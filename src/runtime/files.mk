@@ -9,7 +9,6 @@ libruntime_la_SOURCES = \
 	src/runtime/change_state.c \
 	src/runtime/next.c \
 	src/runtime/open.c \
-	src/runtime/released.c \
 	src/runtime/rounds.c \
 	src/runtime/rounds.h \
 	src/runtime/vacancy.c \

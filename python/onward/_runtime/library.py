@@ -331,7 +331,7 @@ class Library(Calls):
             os.environ["ONWARD_VERIFY"] = settings.pop("verify")
         options = self.options_create()
         try:
-            self.set(options, b"adapts", b"kept")  # An older library refuses that, and keeps equal shares.
+            self.check(self.set(options, b"adapts", b"kept"))
             for name, value in settings.items():
                 self.check(self.set(options, name.encode(), value.encode()))
             self.check(self.start(options, C.byref(handle)))

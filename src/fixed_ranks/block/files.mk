@@ -4,6 +4,8 @@ libonward_block_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(s
 libonward_block_la_LIBADD = libfiles.la libbase.la $(JANSSON_LIBS)
 libonward_block_la_LDFLAGS = $(shared_ldflags) $(world_exports)
 libonward_block_la_SOURCES = \
+	src/fixed_ranks/block/hand_over.c \
+	src/fixed_ranks/block/hand_over.h \
 	src/fixed_ranks/block/member_link.c \
 	src/fixed_ranks/block/member_link.h \
 	src/fixed_ranks/block/mpi_lifetime.c \
@@ -16,7 +18,6 @@ libonward_block_la_SOURCES = \
 	src/mpi/any_mpi.h \
 	src/fixed_ranks/world/device_memory.c \
 	src/fixed_ranks/world/drilled.c \
-	src/fixed_ranks/world/hand_over.c \
 	src/fixed_ranks/world/items.c \
 	src/fixed_ranks/world/libraries.c \
 	src/fixed_ranks/world/outputs.c \

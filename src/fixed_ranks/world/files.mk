@@ -14,8 +14,6 @@ libonward_world_la_SOURCES = \
 	src/fixed_ranks/world/device_memory.h \
 	src/fixed_ranks/world/drilled.c \
 	src/fixed_ranks/world/drilled.h \
-	src/fixed_ranks/world/hand_over.c \
-	src/fixed_ranks/world/hand_over.h \
 	src/fixed_ranks/world/items.c \
 	src/fixed_ranks/world/items.h \
 	src/fixed_ranks/world/libraries.c \

@@ -11,9 +11,7 @@
 #include <unistd.h>
 
 #include "base/inject.h"
-#include "base/job_step.h"
 #include "base/say.h"
-#include "fixed_ranks/world/hand_over.h"
 #include "fixed_ranks/world/libraries.h"
 #include "fixed_ranks/world/phases.h"
 #include "mpi/intercept.h"
@@ -89,13 +87,6 @@ void member_exit(int status)
         marks_ask_launcher(world.ow, NOTICE_ABORT, status);
     else if (onward_next(world.ow, &role) == ONWARD_DONE)
         close_task();
-}
-
-/* A program of an earlier release links this library, and may run in a job step all the same. */
-__attribute__((constructor)) static void leave_to_block(int argc, char **argv)
-{
-    if (getenv(JOB_STEP_VARIABLE))
-        hand_over("libonward-block.so.0", argc, argv);
 }
 
 /* A program may install its handlers, and MPI starts its threads, before the task opens. */

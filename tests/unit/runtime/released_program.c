@@ -14,14 +14,3 @@ const size_t released_role_size = sizeof(struct onward_role);
 const size_t released_slab_size = sizeof(struct onward_slab);
 const size_t released_service_size = sizeof(struct onward_service);
 const size_t released_member_size = sizeof(struct onward_member);
-
-void released_init(void *options)
-{
-    onward_options_init(options);
-}
-
-int released_try_open(const void *options)
-{
-    struct onward *ow;
-    return onward_open(MPI_COMM_NULL, options, &ow);
-}

@@ -42,8 +42,4 @@ extern const size_t released_offsets[RELEASED_FIELD_COUNT];
 extern const size_t released_options_size, released_role_size, released_slab_size,
     released_service_size, released_member_size;
 
-/* Calls onward_options_init and onward_open as that program does. */
-void released_init(void *options);
-int released_try_open(const void *options);
-
 #endif

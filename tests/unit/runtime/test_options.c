@@ -121,22 +121,6 @@ START_TEST(structs_begin_as_they_were_released)
 }
 END_TEST
 
-/* Behind the program's struct is other memory of it, which is not written. */
-START_TEST(asks_to_compile_a_program_of_the_first_release_again)
-{
-    union {
-        struct onward_options options;
-        unsigned char bytes[2 * sizeof(struct onward_options)];
-    } memory;
-    memset(&memory, 0xa5, sizeof memory);
-    released_init(&memory);
-    for (size_t i = released_options_size; i < sizeof memory; i++)
-        ck_assert_uint_eq(memory.bytes[i], 0xa5);
-    ck_assert_int_eq(released_try_open(&memory), ONWARD_ERR_ARGUMENT);
-    ck_assert(strstr(onward_text(NULL), "compile it again") != NULL);
-}
-END_TEST
-
 START_TEST(refuses_only_unknown_settings_of_a_newer_program)
 {
     struct {
@@ -179,7 +163,6 @@ int main(void)
     tcase_add_test(names, refuses_options_of_no_init);
     tcase_add_test(names, names_what_the_environment_has_wrong);
     tcase_add_test(sizes, structs_begin_as_they_were_released);
-    tcase_add_test(sizes, asks_to_compile_a_program_of_the_first_release_again);
     tcase_add_test(sizes, refuses_only_unknown_settings_of_a_newer_program);
     tcase_add_test(sizes, works_through_pointers);
     suite_add_tcase(suite, names);

@@ -1,5 +1,5 @@
 /* hand_over.c - see hand_over.h. */
-#include "fixed_ranks/world/hand_over.h"
+#include "fixed_ranks/block/hand_over.h"
 
 #include <dlfcn.h>
 #include <errno.h>
