@@ -16,6 +16,7 @@
 #include "cli/top/task_view.h"
 #include "cli/top/terminal.h"
 #include "cli/verbs/standing.h"
+#include "cli/verbs/task_choice.h"
 #include "cli/verbs/verb.h"
 
 /* ---- the list of tasks ----
@@ -168,6 +169,10 @@ static error_t parse_top(int key, char *text, struct argp_state *state)
         if (top->options.task)
             options_refuse("top: %s: expected one TASK, which is %s", text, top->options.task);
         top->options.task = text;
+        return 0;
+    case ARGP_KEY_SUCCESS:
+        if (top->options.task)
+            top->options.task = task_choice_complete("top", &top->options, TASKS_ANY);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;

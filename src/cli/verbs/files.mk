@@ -18,6 +18,8 @@ libcli_la_SOURCES += \
 	src/cli/verbs/standing.h \
 	src/cli/verbs/step_task.c \
 	src/cli/verbs/step_task.h \
+	src/cli/verbs/task_choice.c \
+	src/cli/verbs/task_choice.h \
 	src/cli/verbs/task_options.c \
 	src/cli/verbs/task_options.h \
 	src/cli/verbs/verb.h \

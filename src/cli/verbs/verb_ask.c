@@ -7,6 +7,7 @@
 #include "cli/base/json_output.h"
 #include "cli/base/options.h"
 #include "cli/verbs/standing.h"
+#include "cli/verbs/task_choice.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "cli/view/answer.h"
@@ -26,6 +27,8 @@ static error_t parse_ask(int key, char *text, struct argp_state *state)
     struct ask_input *input = state->input;
     if (key == ARGP_KEY_INIT)
         state->child_inputs[1] = &input->wait;
+    if (key == ARGP_KEY_SUCCESS)
+        input->task.task = task_choice_complete(input->verb, &input->task, TASKS_RUNNING);
     return task_parse_one(input->verb, key, text, state, &input->task);
 }
 
@@ -33,7 +36,7 @@ static const struct argp_child children[] = {
     {.argp = &task_argp}, {.argp = &wait_argp}, {.argp = NULL}};
 static const struct argp stop_argp = {
     .parser = parse_ask,
-    .args_doc = "TASK",
+    .args_doc = "[TASK]",
     .doc = "Asks TASK to stop after a checkpoint, and waits until it has (--wait, default 120 s). "
            "It can "
            "be resumed.",
@@ -41,7 +44,7 @@ static const struct argp stop_argp = {
 };
 static const struct argp checkpoint_argp = {
     .parser = parse_ask,
-    .args_doc = "TASK",
+    .args_doc = "[TASK]",
     .doc = "Asks TASK for a checkpoint now, and waits until it is committed (--wait, default 120 "
            "s).",
     .children = children,

@@ -7,6 +7,7 @@
 #include "base/words.h"
 #include "cli/base/options.h"
 #include "cli/start/start.h"
+#include "cli/verbs/task_choice.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "launch/hosts/keepers.h"
@@ -16,18 +17,32 @@
 #include "store/io/file.h"
 #include "store/rundir/rundir.h"
 
+enum { KEY_COMPLETE = 1024 };
+
+struct remove_input {
+    struct task_names names;
+    bool takes_complete;
+};
+
 static error_t parse_remove(int key, char *text, struct argp_state *state)
 {
-    return task_parse_many("rm", key, text, state, state->input);
+    struct remove_input *input = state->input;
+    input->takes_complete |= key == KEY_COMPLETE;
+    if (key == ARGP_KEY_SUCCESS && input->takes_complete && input->names.count > 0)
+        options_refuse("rm: expected either --complete or a TASK, and not both");
+    if (key == KEY_COMPLETE || (key == ARGP_KEY_SUCCESS && input->takes_complete))
+        return 0;
+    return task_parse_many("rm", key, text, state, &input->names);
 }
 
 static const struct argp_option table[] = {
     {"dir", 'd', "DIR", 0, "where run directories are (default $ONWARD_DIR or ./onward-runs)", 0},
+    {"complete", KEY_COMPLETE, NULL, 0, "remove all complete tasks", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp remove_argp = {
     .options = table,
     .parser = parse_remove,
-    .args_doc = "TASK...",
+    .args_doc = "[TASK...]",
     .doc = "Removes each TASK that nobody runs: its run directory, with results, outputs and "
            "checkpoints, and its copies in the memory of its hosts. On a host that does not answer "
            "they go with the next start of any task there.",
@@ -88,18 +103,33 @@ static int remove_task(const char *base, const char *task)
     return code == ONWARD_OK ? 0 : say_error(&error);
 }
 
+static int remove_complete(const char *base)
+{
+    int exit_code = 0;
+    json_t *names = task_choice_list(base, "", TASKS_COMPLETE);
+    for (size_t i = 0; i < json_array_size(names) && exit_code == 0; i++) {
+        const char *task = json_string_value(json_array_get(names, i));
+        if ((exit_code = remove_task(base, task)) == 0)
+            say("removed %s", task);
+    }
+    json_decref(names);
+    return exit_code;
+}
+
 static int remove_main(int argc, char **argv)
 {
     char base[PATH_MAX];
     struct error error;
-    struct task_names input = {.list = NULL};
+    struct remove_input input = {.takes_complete = false};
     int exit_code = 0;
     options_parse(&remove_argp, "onward rm", argc, argv, &input);
-    if (rundir_base(input.directory, base, sizeof base, &error) != ONWARD_OK)
+    if (rundir_base(input.names.directory, base, sizeof base, &error) != ONWARD_OK)
         exit_code = say_error(&error);
-    for (int i = 0; i < input.count && exit_code == 0; i++)
-        exit_code = remove_task(base, input.list[i]);
-    free(input.list);
+    if (exit_code == 0 && input.takes_complete)
+        exit_code = remove_complete(base);
+    for (int i = 0; i < input.names.count && exit_code == 0; i++)
+        exit_code = remove_task(base, input.names.list[i]);
+    free(input.names.list);
     return exit_code;
 }
 

@@ -16,6 +16,7 @@
 #include "cli/start/start.h"
 #include "cli/verbs/app.h"
 #include "cli/verbs/standing.h"
+#include "cli/verbs/task_choice.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "host/keeper/succession.h"
@@ -97,8 +98,9 @@ static error_t parse_resume(int key, char *text, struct argp_state *state)
         options->task = text;
         return 0;
     case ARGP_KEY_END:
-        if (!options->task)
-            options_refuse("resume: expected a TASK; `onward status' lists them");
+        options->task = task_choice_complete(
+            "resume", &(struct task_options){options->directory, options->json, options->task},
+            TASKS_RESUMABLE);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -115,7 +117,7 @@ static const struct argp_option option_table[] = {
 static const struct argp resume_argp = {
     .options = option_table,
     .parser = parse_resume,
-    .args_doc = "TASK",
+    .args_doc = "[TASK]",
     .doc = "Goes on with TASK from its newest checkpoint, as it was started, except for what the "
            "options say.",
     .children = children,

@@ -11,6 +11,7 @@
 #include "cli/base/options.h"
 #include "cli/verbs/protection.h"
 #include "cli/verbs/standing.h"
+#include "cli/verbs/task_choice.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "cli/view/progress.h"
@@ -32,8 +33,8 @@ static error_t parse_status(int key, char *text, struct argp_state *state)
         input->members = true;
         return 0;
     case ARGP_KEY_SUCCESS:
-        if (input->members && !input->task.task)
-            options_refuse("status: --members: expected a TASK");
+        if (input->members || input->task.task)
+            input->task.task = task_choice_complete("status", &input->task, TASKS_ANY);
         return 0;
     default:
         return task_parse_one("status", key, text, state, &input->task);

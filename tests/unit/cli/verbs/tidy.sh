@@ -52,5 +52,25 @@ agent=$work/agent; over hosts:wide 0; rm "$work/calls"
 verb 0 rm wide; called '^n0: .*=wide.*onward-keeper'; called '^n1: .*=wide.*onward-keeper'; silent_about answer; [ ! -e "$work/wide" ] || fail "wide is there still"
 over hosts:wide 0; host n1 dead
 verb 0 rm wide; says 'rm wide: no answer from n1'; [ ! -e "$work/wide" ] || fail "wide is there still"
+healthy
+
+# A task needs no whole name if only one fits.
+export ONWARD_DIR="$work/short"
+work=$ONWARD_DIR && mkdir "$work"
+verb 2 resume; says 'found no resumable task'
+run complete:tune-done 0; run time-over:tune-10 75; run time-over:other 75
+verb 2 resume; says '2 resumable tasks fit: other, tune-10$'
+verb 2 status tune; says '2 tasks fit: tune-10, tune-done$'
+verb 0 status tune-d; says '^task  *tune-done$'
+verb 0 top ot; says 'task other'
+verb 2 status tune-1; verb 2 status --json tune-d; verb 2 status ''; verb 2 rm ot
+verb 2 stop; says 'found no running task'
+export STORY=complete
+verb 0 resume tune; says 'resume tune-10$'
+verb 2 rm --complete other
+verb 0 rm --complete; says 'removed tune-10'; says 'removed tune-done'
+[ -e "$work/other" ] && [ ! -e "$work/tune-done" ] || fail "rm --complete has left $(ls "$work")"
+verb 0 resume; says 'resume other$'
+work=${work%/short}
 echo "$tests tests, $failures failed"
 [ $failures = 0 ]
