@@ -11,6 +11,10 @@
 struct task_record new_task(const struct launch_options *options, const char *program,
                             const char *name);
 
+/* Starts the task, and returns the exit status. If the same command's last task was cut short, this
+ * says first how to resume that one. A person at a terminal may then decline the new start. */
+int new_task_start(const struct launch_options *options, struct task_record *record);
+
 /* Builds a task ID from the program's name and the batch job's ID. Outside a batch job, uses the
  * time and the process ID. */
 void new_task_name(const char *program, char *task, size_t task_bytes);

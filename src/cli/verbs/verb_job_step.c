@@ -7,7 +7,7 @@
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/start/plain_run.h"
-#include "cli/start/start.h"
+#include "cli/verbs/new_task.h"
 #include "cli/verbs/srun_line.h"
 #include "cli/verbs/step_task.h"
 #include "cli/verbs/verb.h"
@@ -83,7 +83,7 @@ static int run_line(const struct argp *argp, const char *title, const char *row,
     if (nodes && !batch_now() && strcmp(row, "srun") != 0) /* Only the line knows the hosts. */
         launch_read_hosts(&launch, is_file ? "--hostfile" : "--hosts", nodes);
     struct task_record record = step_task(&launch, row, &line);
-    int exit_code = start_task(&launch, &record, false);
+    int exit_code = new_task_start(&launch, &record);
     launch_options_clear(&launch);
     return exit_code;
 }

@@ -17,7 +17,6 @@
 #include "cli/base/options.h"
 #include "cli/options/launch_options.h"
 #include "cli/options/mpirun_arguments.h"
-#include "cli/start/start.h"
 #include "cli/verbs/mpich_line.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/step_task.h"
@@ -479,7 +478,7 @@ static int start_run(struct run_input *input)
             return start_resident(NULL);
         discovery_watch(&input->launch, record.task);
     }
-    return start_task(&input->launch, &record, false);
+    return new_task_start(&input->launch, &record);
 }
 
 int verb_run_on_step(int argc, char **argv, const char *hosts)

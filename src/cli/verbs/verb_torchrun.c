@@ -4,7 +4,6 @@
 
 #include "base/say.h"
 #include "cli/base/option_list.h"
-#include "cli/start/start.h"
 #include "cli/torchrun/torchrun_line.h"
 #include "cli/torchrun/torchrun_script.h"
 #include "cli/verbs/new_task.h"
@@ -50,7 +49,7 @@ static int start_script(struct torchrun_line *options, char **command)
     record.min_workers *= options->per_node;
     record.lost_hosts.wait_s = launch->hosts.wait_s < 0 ? default_wait_s : launch->hosts.wait_s;
     launch->workers = launch->min_workers = launch->max_workers = 0;
-    int exit_code = start_task(launch, &record, false);
+    int exit_code = new_task_start(launch, &record);
     free(record.arguments);
     return exit_code;
 }

@@ -71,6 +71,17 @@ verb 2 rm --complete other
 verb 0 rm --complete; says 'removed tune-10'; says 'removed tune-done'
 [ -e "$work/other" ] && [ ! -e "$work/tune-done" ] || fail "rm --complete has left $(ls "$work")"
 verb 0 resume; says 'resume other$'
+
+# The same command names its stopped task, and a person may decline the new start.
+STORY=time-over; verb 75 run -n 2 --elastic -- true a
+stopped=$(cd "$work" && echo true-*)
+sed -i 's/"checkpoint_step": *-1/"checkpoint_step":6/' "$work/$stopped/status.json"
+STORY=complete; sleep 1 # The names of later tasks sort behind it.
+verb 0 run -n 2 --elastic -- true b; silent_about 'was stopped'
+status=0; echo n | script -qec "'$onward' run -n 2 --elastic -- true a" /dev/null >"$work/out" || status=$?
+[ $status = 2 ] && [ "$(find "$work"/true-* -prune | wc -l)" = 2 ] || fail "the declined start has ended with $status"
+verb 0 run -n 2 --elastic -- true a; says "was stopped, and has saved step 6: .onward resume $stopped'"
+verb 0 run -n 2 --elastic -- true a; silent_about 'was stopped'
 work=${work%/short}
 echo "$tests tests, $failures failed"
 [ $failures = 0 ]
