@@ -5,7 +5,7 @@ lazy_graph  captures that graph in the loop, after three steps
 numbered    names its GPU in each call, and never makes it the current one
 lstm        has dropout between the layers of an LSTM, whose random state is cuDNN's
 reseeded    the same, and seeds the generators behind every fourth step
-downloads   collects numbers with non_blocking=True, also in a second stream and as arrays, and reads them at the end
+downloads   fetches numbers with non_blocking=True, also in a second stream, and reads them at the end
 """
 import torch
 from torch import nn
