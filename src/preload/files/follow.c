@@ -746,8 +746,9 @@ static void note_descriptor(int fd, struct bytes *record)
     if (!file->is_changed)
         return;
     if (files.job.is_on && file->host && status.st_nlink == 0)
-        files_warn(row->path, "was removed from the node's disk, as at the end of a grace time: "
-                              "the outputs there lack the last steps");
+        follow_note_doubt(record, row->path,
+                          "was removed from the node's disk, as at the end of a grace time: "
+                          "the outputs there lack the last steps");
     /* A copy must not count while the file's bytes would be lost with this host. */
     if (file->is_on_network && memcmp(&file->synced, &status.st_mtim, sizeof file->synced) != 0 &&
         fdatasync(fd) == 0)

@@ -4,6 +4,7 @@
 
 #include <sys/vfs.h>
 
+#include "base/doubt.h"
 #include "base/job_files.h"
 #include "preload/files/line.h"
 
@@ -152,6 +153,12 @@ START_TEST(a_disk_that_is_cleared_under_the_program_is_named)
         onward_files_resume();
         note(2);
         ck_assert(warns_of("0.log: was removed"));
+    }
+    /* Only a restore of that copy makes the result wrong. */
+    char doubts[PATH_MAX];
+    ck_assert(path_join(doubts, run, "/" DOUBT_FOLDER) && !path_exists(doubts));
+    START (2, 2) {
+        ck_assert(path_exists(doubts) && rmdir(doubts) != 0);
     }
 }
 END_TEST
