@@ -9,10 +9,6 @@
 #define JOB_STEP_FOLDER "job_step"
 /* This file is in the step's folder once onward knows the ranks of a training. */
 #define JOB_STEP_TRAINS "trains"
-/* This one is there once a process has imported PyTorch, or has the block. */
-#define JOB_STEP_MAY_TRAIN "may_train"
-/* With a number, this names a symbolic link to each file that a process has opened to append. */
-#define JOB_STEP_APPENDED "appended."
 /* The paths that a container of the step needs, with commas. */
 #define JOB_STEP_MOUNTS_VARIABLE "ONWARD_MOUNTS"
 /* The word behind onward's entry in the command of each Python. */
@@ -26,6 +22,12 @@
 #define SCRIPT_ENTRY_VARIABLE "ONWARD_SCRIPT_ENTRY"  /* the path of _site/onward_script.py */
 #define SCRIPT_FILES_VARIABLE "ONWARD_FILES_LIBRARY" /* the path of libonward-files.so */
 #define SCRIPT_DRILL_VARIABLE "ONWARD_SCRIPT_DRILL"  /* the role of the run, and its steps or 0 */
+
+/* Marks in the run directory, for launch/job_step/step_repeat.h. */
+#define START_MARKS "start-marks"
+#define START_BEGUN START_MARKS "/begun"         /* The program may have had effects. */
+#define START_MAY_TRAIN START_MARKS "/may_train" /* A process uses PyTorch, or has the block. */
+#define START_UNSAVED START_MARKS "/unsaved"     /* A script trains, and onward cannot save it. */
 
 /* The members get the step's number, which is 0 if too few nodes are left for a step. A member
  * listens at the address, followed by a slash and the number, for each of its ranks. The address

@@ -14,12 +14,6 @@ def mark_as_rank() -> None:
     os.close(os.open(_mark_of(os.getpid()), os.O_WRONLY | os.O_CREAT, 0o666))
 
 
-def mark_may_train() -> None:
-    """An interrupted setup then runs again (src/launch/job_step/step_repeat.h)."""
-    with contextlib.suppress(OSError):
-        os.symlink(".", os.path.join(os.environ[FOLDER_VARIABLE], "may_train"))
-
-
 def mark_training(is_training: bool) -> None:
     """The parent of a rank that fails with this mark waits to be killed (src/base/rank_mark.h)."""
     with contextlib.suppress(KeyError, OSError):

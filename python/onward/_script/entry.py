@@ -66,6 +66,9 @@ def _run(start: Start, words: List[str]) -> None:
     module = sys.modules["__main__"]
     try:
         path, source = _find_main(words, module)
+        if b"torch" in source:  # The imports are a part of the setup, and may take minutes.
+            start.mark("may_train")
+        start.mark("begun")
         start.outermost_frame = sys._getframe()
         exec(rewriting.compile_followed(source, path, *rewriting.learned_functions(path)), vars(module))
     except SystemExit as end:

@@ -135,13 +135,7 @@ class StepMember(member.Member):
         process.show_to_children(self.is_connected)
         guard.SAVING.after_import("multiprocessing.popen_spawn_posix", self._hook_spawn)
         guard.OUTPUT.after_import("subprocess", self._hook_commands)
-        guard.SAVING.after_import("torch", self._mark_may_train)
         atexit.register(self._exit)
-
-    @staticmethod
-    def _mark_may_train(_: Any) -> None:
-        with files.suspended():
-            step_ranks.mark_may_train()
 
     def _hook_commands(self, module: Any) -> None:
         """A Python that a repeated setup starts may be a rank, which would stay muted for ever."""

@@ -129,6 +129,11 @@ class Start:
     def own_file(self, name: str) -> str:
         return os.path.join(self.run, "script", f"{name}.{self.name}")
 
+    def mark(self, name: str) -> None:
+        """Tells the launcher whether a start without a state may follow (src/base/job_step.h)."""
+        with files.suspended(), contextlib.suppress(OSError):
+            os.symlink(".", os.path.join(self.run, "start-marks", name))
+
     def _shared_chance(self) -> str:
         return os.path.join(os.path.dirname(self.run), f"chance.{self.name}")
 
@@ -192,8 +197,10 @@ class Start:
         self.member.close()
 
     def _begin_training(self, torch: Any) -> None:
+        self.mark("may_train")
         if tuple(int(each) for each in torch.__version__.split(".")[:2]) < _LEAST_TORCH:
             self.warn(f"PyTorch {torch.__version__} is too old, so no state is saved; expected 2.1 or later")
+            self.mark("unsaved")
             return
         from .._torch import torch_private
         from . import training
@@ -221,6 +228,7 @@ class Start:
     def give_up(self, reason: str) -> None:
         if not self.place.is_lost:
             self.place.is_lost = True
+            self.mark("unsaved")
             self.name_unsaved(f"{guard.SAVING.loss}: {reason}")
 
     def _keep_traceback(self, fault: guard.Fault) -> str:

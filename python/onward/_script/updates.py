@@ -132,6 +132,7 @@ class Updates:
     def _note_hidden_update(self) -> None:
         self._updates_outside_loops += 1
         if self._updates_outside_loops == _MOST_OUTSIDE_LOOPS:
+            self._start.mark("unsaved")
             self._start.name_unsaved(
                 "the script trains outside of any loop of its main thread, as in list(map(...)), so onward "
                 "saves none of those steps. A `for` loop in the main thread avoids that")

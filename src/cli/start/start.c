@@ -645,7 +645,8 @@ int start_task(const struct launch_options *options, struct task_record *record,
     paths.may_run_plainly =
         options->plain_command && plain_run_is_harmless(options, record->task, line);
     here.supervise.job.is_requeued = line->book.continues;
-    here.supervise.job.begin_s = job_outputs_begin_s();
+    here.supervise.saves_ranks = task_kind_of(record)->saves_ranks;
+    here.supervise.restarts_blindly = task_record_number(record, "--gang-restarts", 0) > 0;
     here.supervise.outage_s = find_outage_limit_s(options, record);
     own_output_note();
     next_job_prepare(&here, &placed, line);

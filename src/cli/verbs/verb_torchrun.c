@@ -39,10 +39,7 @@ static int start_script(struct torchrun_line *options, char **command)
     uint32_t taken = 0, count = torchrun_python_words(&options->torchrun, command[0], python);
     count = count ? count : torchrun_unwrap(command, python, &taken);
     if (count == 0)
-        say("warning: %s is no script of Python, so onward saves none of its state: after a "
-            "failure it "
-            "begins anew",
-            command[0]);
+        say("warning: %s is no script of Python, so onward saves none of its state", command[0]);
     struct task_record record = new_task(launch, "torchrun", command[count == 2 ? taken : 0]);
     torchrun_line_list(options, python, count, command + taken, &record);
     record.recovery = (char *)"world";

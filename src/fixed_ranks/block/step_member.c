@@ -55,7 +55,7 @@ __attribute__((constructor)) static void mark_as_training(void)
     const char *folder = getenv(JOB_STEP_VARIABLE);
     int reason = errno;
     /* Another rank may have made the mark. Without one, onward only refuses a restart sooner. */
-    if (folder && snprintf(mark, sizeof mark, "%s/" JOB_STEP_MAY_TRAIN, folder) < PATH_MAX &&
+    if (folder && snprintf(mark, sizeof mark, "%s/../../" START_MAY_TRAIN, folder) < PATH_MAX &&
         symlink(".", mark) != 0)
         errno = reason;
 }

@@ -18,6 +18,7 @@
 #include "launch/follow/event.h"
 #include "launch/hosts/hosts.h"
 #include "launch/job/job_outputs.h"
+#include "launch/job_step/step_repeat.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir_request.h"
 
@@ -75,14 +76,14 @@ void next_job_prepare(struct launch_options *options, struct task_record *record
     struct batch_job job;
     line = own_line;
     book = line->book;
-    if (getenv(SUCCESSOR_VARIABLE))
+    /* A successor gets --requeue if its predecessor had that, also by default. */
+    bool is_successor = getenv(SUCCESSOR_VARIABLE) != NULL;
+    settings->job.repeats_blindly = options->requeue && !is_successor;
+    if (is_successor)
         job_book_rejoin(&book);
     if (!batch || !batch->find_job(&job))
         return;
     begin_s = clock_since_1970_s();
-    /* A successor gets --requeue if its predecessor had that, also by default. */
-    bool is_successor = getenv(SUCCESSOR_VARIABLE) != NULL;
-    settings->job.repeats_blindly = options->requeue && !is_successor;
     options->requeue |=
         !options->no_requeue && !options->detaches && !job.is_interactive && !is_successor;
     if (settings->job.nodes.most > 0)
@@ -195,14 +196,16 @@ static bool is_worth_it(const struct rundir *rundir, const struct supervise_resu
 
 /* ---- at the end ---- */
 
-/* A line that asks for the next allocation has noted this one before. */
-static bool runs(struct rundir *rundir)
+/* A line that asks for the next allocation has noted this one before. With `until_requeue` it runs
+ * until it has asked. */
+static bool runs(struct rundir *rundir, bool until_requeue)
 {
     bool is_owned = false;
     if (rundir_is_owned(rundir, &is_owned, NULL) != ONWARD_OK || !is_owned)
         return false;
     json_t *stored = run_file_load(rundir_path(rundir), budget_file);
-    bool has_ended = !strcmp(event_text(stored, "allocation"), book.allocation);
+    bool has_ended = !strcmp(event_text(stored, "allocation"), book.allocation) &&
+                     !(until_requeue && json_is_true(json_object_get(stored, "is_asking")));
     json_decref(stored);
     return !has_ended;
 }
@@ -218,9 +221,9 @@ static void await_other_lines(const struct rundir *own, bool stops)
             struct run_request stop = {.request = "stop", .by = RUNDIR_BY_FORMER_LAUNCHER};
             struct rundir *other = job_book_open_task(json_array_get(entries, i), &(bool){false});
             bool is_other = other && strcmp(rundir_path(other), rundir_path(own)) != 0;
-            if (is_other && !has_asked && runs(other))
+            if (is_other && !has_asked && runs(other, !stops))
                 rundir_put_request(other, &stop, NULL); /* The wait has its bound. */
-            while (is_other && has_asked && runs(other) && clock_now_s() < end_s)
+            while (is_other && has_asked && runs(other, !stops) && clock_now_s() < end_s)
                 sleep_s(stops ? look_s : patient_look_s);
             rundir_close(other);
         }
@@ -296,6 +299,21 @@ static void note_limit(const struct batch_system *batch, json_t *stored)
             stored, json_pack("{s:I, s:s}", "limit_s", limit_s, "limit_of", batch_job()));
 }
 
+/* The next allocation also starts the commands of this one that were interrupted without a state.
+ */
+static void doubt_unsaved_lines(void)
+{
+    struct error error;
+    json_t *entries = job_book_list(&book);
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        struct rundir *task = job_book_open_task(json_array_get(entries, i), &(bool){false});
+        if (task && step_repeat_doubt(rundir_path(task), &error) != ONWARD_OK)
+            say("warning: %s", error.text);
+        rundir_close(task);
+    }
+    json_decref(entries);
+}
+
 void next_job_ask(const struct rundir *rundir, const struct supervise_result *result)
 {
     struct error error;
@@ -303,15 +321,19 @@ void next_job_ask(const struct rundir *rundir, const struct supervise_result *re
     bool is_worth = result->exit_code == 0 || is_worth_it(rundir, result, stored);
     plan_end_of_script(true);
     note_limit(batch_now(), stored);
-    json_object_set_new(stored, "allocation", json_string(book.allocation));
+    json_object_update_new(
+        stored, json_pack("{s:s, s:b}", "allocation", book.allocation, "is_asking", true));
     if (run_file_save(rundir_path(rundir), budget_file, json_incref(stored), &error) != ONWARD_OK)
         say("warning: this allocation is not counted: %s", error.text);
     await_other_lines(rundir, true);
-    if (is_worth)
+    if (is_worth) {
+        doubt_unsaved_lines();
         requeue(batch_now(), result, stored);
-    else
+    } else {
         say("`onward resume %s' goes on with it", strrchr(rundir_path(rundir), '/') + 1);
-    run_file_save(rundir_path(rundir), budget_file, stored, NULL); /* Only owes_requeue is new. */
+    }
+    json_object_del(stored, "is_asking");
+    run_file_save(rundir_path(rundir), budget_file, stored, NULL); /* The count is saved already. */
 }
 
 /* After a preemption that the job has not ended by itself, Slurm requeues it once more at its end.
@@ -351,6 +373,8 @@ void next_job_forgo(const struct launch_options *options, const struct rundir *r
             batch_job());
         await_other_lines(rundir, true);
         plan_end_of_script(true);
+    } else if (is_stopped && result->cannot_go_on && !result->was_asked_to_stop) {
+        next_job_await_others(rundir); /* A parallel line may still save, and requeue the job. */
     }
     plan_end_of_script(is_stopped);
 }
@@ -360,6 +384,7 @@ void next_job_await_others(const struct rundir *rundir)
 {
     json_t *stored = load_budget(rundir);
     json_object_set_new(stored, "allocation", json_string(book.allocation));
+    json_object_del(stored, "is_asking");
     if (run_file_save(rundir_path(rundir), budget_file, stored, NULL) == ONWARD_OK)
         await_other_lines(rundir, false);
 }

@@ -94,9 +94,10 @@ int job_step_open(struct job_step *step, struct error *error)
     const struct job_step_settings *settings = step->settings = step->task->settings->job_step;
     struct step_record *record = &step->record;
     unsetenv(LINK_BESIDE_STEP); /* An enclosing task may have set it. */
-    if (!settings)
-        return ONWARD_OK;
-    int code = describe_to_agent(step, error);
+    int code = step_repeat_open(step, error);
+    if (code != ONWARD_OK || !settings)
+        return code;
+    code = describe_to_agent(step, error);
     if (code == ONWARD_OK)
         code = step_record_load(record, run_of(step), step->task->places, error);
     if (code != ONWARD_OK || (settings->is_resumed && record->line.count > 0))
@@ -265,12 +266,27 @@ static void answer_ranks(struct job_step *step)
     start->is_answered = !start->is_declined;
 }
 
+static int begin_line(struct job_step *step, struct error *error)
+{
+    int code = step_start_begin(step, error);
+    return code == ONWARD_OK ? step_repeat_note_begun(step, true, error) : code;
+}
+
+/* A script of onward torchrun notes by itself when it begins. */
+static int allow_ranks(const struct job_step *step, struct error *error)
+{
+    int code = step_repeat_allow(step, error);
+    return code == ONWARD_OK && !step->task->settings->residents.preloader
+               ? step_repeat_note_begun(step, true, error)
+               : code;
+}
+
 int job_step_launch(struct job_step *step, struct allotment *allotment, struct error *error)
 {
     const struct places *places = step->task->places;
     bool is_usable[HOSTS_MAX] = {false}, has_step = true;
     if (!step->settings)
-        return ONWARD_OK;
+        return allow_ranks(step, error);
     for (uint32_t host = 0; host < places->count; host++)
         is_usable[host] = places->list[host].share > 0;
     bool has_loss = memcmp(is_usable, step->is_usable, sizeof is_usable) != 0;
@@ -281,17 +297,15 @@ int job_step_launch(struct job_step *step, struct allotment *allotment, struct e
     step->wish = JOB_STEP_NO_WISH;
     int code = !goes_on && step->recipe.run.is_declined ? step_recipe_begin_declined(step, error)
                                                         : ONWARD_OK;
+    if (code == ONWARD_OK && !goes_on)
+        code = step_repeat_allow(step, error);
     if (code != ONWARD_OK)
         return code;
-    if (!goes_on && lacks_state(step) && (code = step_repeat_allow(step, error)) != ONWARD_OK) {
-        step->task->result->cannot_go_on = true;
-        return code;
-    }
     if (!goes_on && step->start_count > 0 && lacks_state(step))
         task_warn_message(step->task,
                           MESSAGE(STEP_BEGINS_ANEW, "%lld", (long long)step->start_count));
     if (!goes_on && (has_step = step_nodes_choose(step)) && !step->is_held)
-        code = step_start_begin(step, error);
+        code = begin_line(step, error);
     step->start.is_due = has_step && step->is_held;
     if (!has_step && step->task->settings->job.requeues)
         step->task->shedding = SHED_NOTHING;
@@ -384,7 +398,6 @@ static void seat_ranks(struct job_step *step)
                                         step->task->places->count, false, hosts);
     step->start.search.due_s = 0;
     note_nodes(step);
-    step_repeat_drop_doubt(step);
     if (step_start_shield(step, &error) != ONWARD_OK)
         task_warn(step->task, error.text);
     if (!supervisor_is_running(&step->task->supervisor))
@@ -540,6 +553,8 @@ static void look_at_end(struct job_step *step, double now_s)
     child_describe(&start->launcher, how, sizeof how);
     snprintf(text, sizeof text, "%.60s has ended with %s%s", step->record.line.at[0], how,
              step->exit_status ? "" : ", but has neither finished nor written a new restart");
+    if (may_lack_nodes(step))
+        step_repeat_note_begun(step, false, NULL);
     bool may_go_on = step->record.layout.rank_count > 0 || step->task->supervisor.stop.is_asked ||
                      (has_recipe && step_recipe_may_go_on(step)) || may_lack_nodes(step);
     end_incarnation(step, may_go_on ? JOB_STEP_NO_WISH : JOB_STEP_END, text);
@@ -574,7 +589,7 @@ static void release_line(struct job_step *step)
         supervisor->stop.is_asked)
         return;
     step->is_held = false;
-    if (step_start_begin(step, &error) != ONWARD_OK)
+    if (begin_line(step, &error) != ONWARD_OK)
         task_fail_start(step->task, &error);
 }
 
@@ -648,8 +663,10 @@ bool job_step_await_stop(struct job_step *step)
 void job_step_conclude(struct job_step *step)
 {
     struct supervise_result *result = step->task->result;
-    if (!step->settings)
+    if (!step->settings) {
+        step_repeat_conclude(step);
         return;
+    }
     step_start_end(step, lacks_state(step));
     if (step_recipe_is_used(step) || step->recipe.run.is_declined)
         step_recipe_conclude(step);
@@ -657,10 +674,7 @@ void job_step_conclude(struct job_step *step)
         step->exit_status == 0)
         warn_of_unsaved(step, "no training of PyTorch was found in the job step, and no "
                               "ONWARD_STATE, so onward has saved nothing");
-    result->cannot_go_on |=
-        step->start_count > 0 && lacks_state(step) && step_repeat_is_barred(step);
-    if (step->start_count > 0 && strcmp(result->state, "complete") == 0)
-        step_repeat_forget_rows(step);
+    step_repeat_conclude(step);
     if (strcmp(result->state, "failed") != 0)
         return;
     result->program_status = step->exit_status ? step->exit_status : result->program_status;

@@ -1,20 +1,30 @@
-/* step_repeat.h - may a job step run again, although onward has saved nothing of it?
+/* step_repeat.h - may a program with fixed ranks run again, although onward has saved nothing of
+ * it?
  *
- * Such a step begins anew. A file that it rewrites ends as after one start, but a file to which it
- * appends would get its rows twice. The step's processes mark those files (base/job_step.h). */
+ * Such a program starts from its beginning, on top of its outputs, so only the user can allow that.
+ * The exception is a training in its setup. Nobody can tell a setup from a program that never
+ * trains, so the task has a doubt (base/doubt.h) until it has a step. The marks of base/job_step.h
+ * say what has run. */
 #ifndef LAUNCH_STEP_REPEAT_H
 #define LAUNCH_STEP_REPEAT_H
 
 #include "launch/job_step/job_step.h"
 
-/* Call this before a start. It fails if the step must not run again. A training may have been
- * interrupted in its setup, so it runs again, and the task gets a doubt (base/doubt.h). */
+#define STEP_REPEAT_REFUSAL                                                                        \
+    "nothing is saved, so the program could write its outputs twice. --requeue allows another "    \
+    "start"
+
+/* These calls also serve the ranks of onward torchrun, whose step has no settings. */
+int step_repeat_open(const struct job_step *step, struct error *error);
+bool step_repeat_is_refused(const struct job_step *step);
+/* Call this before a start. It fails if the program must not run again. */
 int step_repeat_allow(const struct job_step *step, struct error *error);
-/* Whether no later allocation could run the step, whatever the job script does before it. */
-bool step_repeat_is_barred(const struct job_step *step);
-/* The step is complete. Whoever runs it again gets what the plain command would write. */
-void step_repeat_forget_rows(const struct job_step *step);
-/* The step has turned out to train, so only its setup has run twice. */
-void step_repeat_drop_doubt(const struct job_step *step);
+/* Notes whether the program may have had effects. */
+int step_repeat_note_begun(const struct job_step *step, bool has_begun, struct error *error);
+/* Call this once the task's result is worded. It may forbid the requeue. */
+void step_repeat_conclude(const struct job_step *step);
+
+/* Call this for each task of a job that onward requeues. */
+int step_repeat_doubt(const char *run, struct error *error);
 
 #endif

@@ -12,6 +12,7 @@
 #include "base/say.h"
 #include "launch/follow/event.h"
 #include "launch/follow/failure.h"
+#include "launch/job_step/step_repeat.h"
 #include "store/checkpoint/flush.h"
 #include "store/rundir/run_file.h"
 
@@ -239,6 +240,13 @@ static bool may_be_accident(const struct cause *cause, enum outcome outcome,
            (culprit && (culprit->notice.signal || outcome == OUTCOME_CUT_OFF));
 }
 
+/* A job step may outlive its members, so only its next start decides. */
+static bool must_run_once(const struct cause *cause)
+{
+    return !cause->job_step->settings && cause->script.wish == WISH_NONE &&
+           step_repeat_is_refused(cause->job_step);
+}
+
 struct aftermath cause_weigh(struct cause *cause)
 {
     struct task *task = cause->task;
@@ -278,7 +286,7 @@ struct aftermath cause_weigh(struct cause *cause)
         .is_poisoned = *cause->monitor->losses.poison != '\0',
         .is_unrecorded = monitor_find_unrecorded_end(cause->monitor, text, sizeof text) >= 0,
         .is_bad_input = cause->is_bad_input || cause->monitor->plain->is_final ||
-                        cause->script.wish == WISH_END,
+                        cause->script.wish == WISH_END || must_run_once(cause),
         .is_aborted = has_aborted,
         .is_flushable = is_flushable(cause),
         .failure = diagnose(cause, &cause->errno_value),
@@ -580,6 +588,22 @@ static void end_complete(struct cause *cause)
     task->result->program_status = end->failure.exit_status;
 }
 
+static void end_hopeless(struct cause *cause)
+{
+    if (cause->script.wish == WISH_END) {
+        end_result(cause->task, 1, "failed", cause->text);
+    } else if (cause->monitor->plain->lacks_restart_file) {
+        fail(cause, cause->text,
+             "it is not started again on top of its outputs, unless --restart-file names the "
+             "files from which it goes on");
+    } else if (must_run_once(cause)) {
+        fail(cause, cause->text, STEP_REPEAT_REFUSAL);
+        tell_end(cause, STEP_REPEAT_REFUSAL);
+    } else {
+        fail(cause, cause->text, "it is not started again");
+    }
+}
+
 static void conclude(struct cause *cause, enum task_ending ending)
 {
     struct task *task = cause->task;
@@ -614,14 +638,7 @@ static void conclude(struct cause *cause, enum task_ending ending)
         tell_end(cause, "the same step has failed in three starts, so it is not started again");
         break;
     case ENDING_HOPELESS:
-        if (cause->script.wish == WISH_END)
-            end_result(task, 1, "failed", cause->text);
-        else if (cause->monitor->plain->lacks_restart_file)
-            fail(cause, cause->text,
-                 "it is not started again on top of its outputs, unless --restart-file names the "
-                 "files from which it goes on");
-        else
-            fail(cause, cause->text, "it is not started again");
+        end_hopeless(cause);
         break;
     case ENDING_REPEATED:
         fail_with_losses(cause, "it did so in the start before, too, and is not started again");

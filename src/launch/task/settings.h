@@ -48,6 +48,8 @@ struct supervise_settings {
     bool keeps_first_versions;   /* No person has begun this launcher's start. */
     bool awaits_program;         /* The program goes on after the last step (program_end.h). */
     bool has_fixed_ranks;        /* The user knows ranks, and neither workers nor members. */
+    bool saves_ranks;            /* The task is a job step, or one of onward torchrun. */
+    bool restarts_blindly;       /* torchrun's --max-restarts also restarts an unsaved script. */
     struct {
         bool give_back;          /* hosts that are drained go back to Slurm */
         struct node_range nodes; /* of --grow */
@@ -55,7 +57,6 @@ struct supervise_settings {
         bool repeats_blindly;    /* The user has typed --requeue, so even a program without restart
                                     files runs again. */
         bool is_requeued;        /* An earlier allocation has run the job's script. */
-        double begin_s;          /* of this allocation, since 1970 */
         bool follows_limit;      /* end_time_s is the job's limit, which may change, */
         double lead_s;           /* less this time. */
         bool ends_with_host;     /* The batch system kills the launcher after a host's loss. */

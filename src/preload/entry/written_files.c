@@ -24,12 +24,11 @@
 #include "preload/entry/restart_notes.h"
 
 /* A process that unpacks a data set must not write to the run directory for each file. */
-enum { MOST_FILES = 1000, MOST_ENTRIES = 2000, MOST_APPENDED = 64, SEEN_SLOTS = 1024 };
+enum { MOST_FILES = 1000, MOST_ENTRIES = 2000, SEEN_SLOTS = 1024 };
 
 static char run[PATH_MAX], list_path[PATH_MAX]; /* list_path is "" outside of a batch job */
-static char step_folder[PATH_MAX];              /* "" outside of a job step */
 static bool may_open_log, has_first_scripts;
-static atomic_uint seen[SEEN_SLOTS], entry_count, appended_count;
+static atomic_uint seen[SEEN_SLOTS], entry_count;
 
 /* System calls are made directly, since libonward-files wraps the C library and may hold its lock.
  */
@@ -68,18 +67,6 @@ static bool is_new(unsigned hash)
     return atomic_exchange(&seen[hash % SEEN_SLOTS], hash) != hash;
 }
 
-/* Another start would write the same rows again (launch/job_step/step_repeat.h), unless this
- * process has emptied the file first. */
-static void mark_appended(const char *path)
-{
-    char mark[PATH_MAX + 32];
-    unsigned emptied = hash_entry(WRITTEN_FILE, path), hash = hash_entry('+', path);
-    if (seen[emptied % SEEN_SLOTS] == emptied || !is_new(hash) || appended_count++ >= MOST_APPENDED)
-        return;
-    snprintf(mark, sizeof mark, "%s/" JOB_STEP_APPENDED "%u", step_folder, hash);
-    syscall(SYS_symlinkat, path, AT_FDCWD, mark);
-}
-
 static bool is_in_memory_folder(const char *path)
 {
     return begins_with(path, "/dev/shm/") && strchr(path + strlen("/dev/shm/"), '/');
@@ -92,12 +79,10 @@ static void add_entry(char letter, int directory, const char *given)
         (path_is(path, PATH_OF_KERNEL) && !is_in_memory_folder(path)) ||
         path_is(path, PATH_BYTECODE))
         return;
-    if (letter == WRITTEN_APPENDED)
-        mark_appended(path);
     entry[0] = entry_count < MOST_FILES ? letter : WRITTEN_AMONG;
     if (entry[0] == WRITTEN_AMONG)
         *strrchr(path, '/') = '\0';
-    if (!is_new(hash_entry(entry[0], path)) || entry_count++ >= MOST_ENTRIES || !*list_path)
+    if (!is_new(hash_entry(entry[0], path)) || entry_count++ >= MOST_ENTRIES)
         return;
     int fd = open_directly(AT_FDCWD, list_path, O_WRONLY | O_CREAT | O_APPEND);
     if (fd < 0)
@@ -110,8 +95,7 @@ static void add_entry(char letter, int directory, const char *given)
 static int note(int result, char letter, int directory, const char *path)
 {
     int reason = errno;
-    if (result >= 0 && letter && *step_folder &&
-        (entry_count < MOST_ENTRIES || (letter == WRITTEN_APPENDED && !appended_count)))
+    if (result >= 0 && letter && *list_path && entry_count < MOST_ENTRIES)
         add_entry(letter, directory, path);
     if (result >= 0 && letter == WRITTEN_TREE)
         restart_notes_after_rename(path);
@@ -251,7 +235,6 @@ __attribute__((constructor)) static void find_list(int argc, char **argv)
     if (length <= 0 || length > PATH_MAX - 2 * NAME_MAX)
         return;
     memcpy(run, folder, (size_t)length); /* with its last slash */
-    snprintf(step_folder, sizeof step_folder, "%s", folder);
     if (exists(strcat(strcpy(program, run), FIRST_VERSIONS_FOLDER "/" FIRST_VERSIONS_CHANGED))) {
         has_first_scripts = is_one_of(constructor_find_program(program), log_openers);
         run_first_version(program, argv);

@@ -62,8 +62,8 @@ story=reused
 allocate 7 0; ran "same,same,last --port $(cat pid),after"
 
 # Each verb requeues by default, unless the program would begin anew on top of its outputs.
-for case in '1 mpirun -n 1 --restart-file state' '1 gang --standalone --no-python' '1 exec' '0 mpirun -n 1' '0 run -n 1 --plain' \
-    '0 mpirun -n 1 --restart-file state --no-requeue'; do
+for case in '1 mpirun -n 1 --restart-file state' '1 gang --standalone --no-python' '0 exec' '1 exec --requeue' '0 torchrun --no-python' \
+    '0 mpirun -n 1' '0 run -n 1 --plain' '0 mpirun -n 1 --restart-file state --no-requeue'; do
     story "unchosen$starts" <<END
 exec onward ${case#? } work a
 END
