@@ -92,6 +92,19 @@ def noisy_gradients():
     return model
 
 
+def configured():
+    """The variables stand for inputs of which onward keeps no first version."""
+    torch.set_num_threads(int(os.environ.get("THREADS", 1)))
+    model, _ = begin()
+    optimizer = torch.optim.AdamW(model.parameters(), weight_decay=float(os.environ.get("DECAY", 0)))
+    samples = list(torch.randn(STEPS, 4, 4))
+    samples.sort(key=lambda _: chance() if "ORDER" in os.environ else 0)
+    for step in range(STEPS):
+        update(model, optimizer, samples[step] + samples[step - 1] / 2 + samples[step - 2] / 3)
+        model[0].weight.data *= float(os.environ.get("SHRINK", 1))
+    return model
+
+
 def varies_later():
     model, optimizer = begin()
     for step in range(STEPS):

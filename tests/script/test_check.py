@@ -25,16 +25,33 @@ def test_unknown_loss_is_not_compared(task):
 def test_script_is_held_to_its_own_first_step(task, shape, lost):
     made = task(f"shapes_check.{shape}")
     made.start()
-    if shape == "unseeded_data":  # Other data would be refused, if they came twice.
-        assert "whether it varies by itself" in made.start(10, never).restart
+    assert "whether it varies by itself" in made.start(10, never).restart
     again = made.start(10, never)
     assert (again.difference, again.status, again.is_verified) == (None, 0, True)
     assert [lost in each for each in again.warnings] == [True]
 
 
+@pytest.mark.parametrize("change, words", [({"DECAY": "2"}, "weight_decay of parameter group 1 is 2.0"),
+                                           ({"SHRINK": "0.99"}, "its weights"),
+                                           ({"ORDER": "chance"}, "samples has other values")])
+def test_other_setup_is_no_noise(task, change, words):
+    made = task("shapes_check.configured")
+    made.start()
+    again = next(each for each in (made.start(10, never, **change) for _ in range(3)) if not each.restart)
+    assert again.is_refused and words in again.difference
+
+
+def test_other_platform_may_have_other_bits(task):
+    made = task("shapes_check.configured")
+    made.start()
+    again = made.start(10, never, SHRINK="0.999999", THREADS="2")
+    assert (again.difference, again.restart, again.status) == (None, None, 0)
+
+
 def test_noisy_script_is_held_to_its_first_repeated_loss(task):
     made = task("shapes_check.noisy_gradients")
     made.start(HIDDEN="loss")
+    assert made.start(20, never, HIDDEN="loss").restart
     attempts = [made.start(20, never, is_careful, HIDDEN="loss") for is_careful in (False, True)]
     assert [each.is_proof for each in attempts] == [False, True]
     assert "step 21: its loss" in attempts[1].difference

@@ -16,6 +16,7 @@ class Doubts:
     """`start` is the Start of this rank."""
 
     def __init__(self, start: Any) -> None:
+        self.has_other_first_data = False  # The repeated step 1 has had other data.
         self._start = start
         self._lasting: Dict[str, None] = {}
 
@@ -52,6 +53,12 @@ class Doubts:
     def record_unless_timed(self, text: str) -> None:
         """As record(), for repeated steps that differ. With the clock, they differ without onward too."""
         (self._start.warn if clocks.was_read else self.record)(text)
+
+    def find_other_constant(self, name: str) -> None:
+        """Memory that nothing has filled differs too, so only other data in step 1 prove a harm."""
+        (self.refuse if self.has_other_first_data else self._start.warn)(
+            f"{name[-120:]} has other values than in the first start, although the training has not "
+            "changed it")
 
     def refuse(self, text: str) -> None:
         """Returns only if the user has accepted an inexact restore."""

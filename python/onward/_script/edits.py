@@ -17,6 +17,10 @@ def _list_groups(optimizer: Any) -> List[Dict[str, Any]]:
     return list(getattr(optimizer, "param_groups", None) or ())
 
 
+def _is_number(value: Any) -> bool:
+    return all(isinstance(each, (int, float)) for each in (value if type(value) is tuple else (value,)))
+
+
 def _list_schedules(optimizer: Any) -> List[Any]:
     kinds = (torch.optim.lr_scheduler.LRScheduler, torch.optim.lr_scheduler.ReduceLROnPlateau)
     return [each for each in gc.get_objects()
@@ -47,7 +51,8 @@ class Rates:
 
     def __init__(self, count_steps: Any) -> None:
         self.saved: Dict[str, List[Optional[float]]] = {}  # goes into each manifest
-        self._count_steps = count_steps
+        self.settings: Dict[str, str] = {}  # all plain options of the groups that the setup has added
+        self._count_steps, self._groups = count_steps, 0
         self._given: Any = weakref.WeakKeyDictionary()  # the rate of each group, as it was added
         self._updated: Dict[str, Any] = {}
         guard.SAVING.replace(torch.optim.Optimizer, "add_param_group", self._add_group)
@@ -55,6 +60,10 @@ class Rates:
     def _add_group(self, plain: Any, optimizer: Any, *arguments: Any, **options: Any) -> None:
         plain(optimizer, *arguments, **options)
         self._given.setdefault(optimizer, []).extend(each.get("lr") for each in _list_groups(optimizer)[-1:])
+        for group in _list_groups(optimizer)[-1:] if self._count_steps() == 0 else ():
+            self.settings.update((f"{name} of parameter group {self._groups}", repr(value))
+                                 for name, value in group.items() if _is_number(value))
+            self._groups += 1
 
     def note_update(self, optimizer: Any) -> None:
         given = self._given.pop(optimizer, None)
@@ -125,20 +134,30 @@ class Edits:
 
     def __init__(self, start: Any, count_steps: Any) -> None:
         self.rates, self._files, self._start = Rates(count_steps), SetupFiles(), start
-        self._may_be_edited = bool(start.manifest) and \
+        self.may_be_edited = bool(start.manifest) and \
             start.manifest.get("edition", start.edition) != start.edition
         self.has_new_rate = False
 
     @guard.FILES.guarded
     def end_setup(self) -> None:
-        self._files.end_setup(self._may_be_edited)
+        self._files.end_setup(self.may_be_edited)
 
     def describe(self) -> Dict[str, Any]:
-        return {"edition": self._start.edition, "rates": self.rates.saved, "setup_files": self._files.saved}
+        return {"edition": self._start.edition, "rates": self.rates.saved, "setup_files": self._files.saved,
+                "optimizer_settings": self.rates.settings}
+
+    def refuse_other_settings(self) -> None:
+        """A start that no person has begun takes no edit. The noise of a GPU would hide this one."""
+        saved = {} if self.may_be_edited else self._start.manifest.get("optimizer_settings", {})
+        # A repeated setup may skip an optimizer along with its cached result, which shifts the numbers.
+        for name, new in self.rates.settings.items() if saved.keys() == self.rates.settings.keys() else ():
+            if new != saved[name]:
+                self._start.doubts.refuse("the setup has made another optimizer than in the first start: "
+                                          f"{name} is {new}, and was {saved[name]}")
 
     def take(self, manifest: Dict[str, Any]) -> None:
         """Call this once the state is loaded."""
-        if not self._may_be_edited:
+        if not self.may_be_edited:
             self._files.saved = manifest.get("setup_files", {})
             return
         for text in self.rates.take_edits(manifest["rates"]):

@@ -97,8 +97,7 @@ class Restorer:
             for path, checksum in restore.other_constants().items():
                 data = model.read_frozen(self._start.run, checksum)
                 if data is None:
-                    self._start.warn(f"{restore.name(path)[-120:]} has other values than in the first start, "
-                                     "although the training has not changed it")
+                    self._start.doubts.find_other_constant(restore.name(path))
                 else:
                     restore.load_memory(path, data)
             for kind in sorted(restore.unmade):

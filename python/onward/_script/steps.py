@@ -76,11 +76,13 @@ class Steps:
         self._first: Optional[List[Any]] = start.manifest and start.manifest["first_step"]
         self._first_draws: Optional[int] = start.manifest and start.manifest.get("first_draws")
         self._outline: Dict[str, int] = start.manifest.get("outline", {}) if start.manifest else {}
+        self._lists: Optional[outline.Lists] = None
         self._repeated_first: Optional[Fingerprint] = None
         self._interrupted_step = 0  # The earlier start has begun this step, and has left no record of it.
         self._history: int = start.manifest.get("history", 0) if start.manifest else self._number
         self._restored_history, self._stopped_step = self._history, 0
         self._phase = Phase.REPEATED_SETUP if start.manifest else Phase.SETUP
+        updates.before_first_gradient.append(self._judge.note_platform)
         collector.has_optimizers = updates.has_hooked_optimizer
         if start.manifest and not self._first:  # The first start has given up the check, and has said so.
             guard.CHECK.has_failed = True
@@ -111,6 +113,10 @@ class Steps:
         """The state is loaded."""
         step = self._iterators.step
         self._go(Event.ARRIVAL)
+        with guard.CHECK, undisturbed():
+            if self._lists and self._start.doubts.has_other_first_data:
+                for name in self._lists.list_unrestored():
+                    self._start.doubts.find_other_constant(name)
         self._edits.take(self._start.manifest)
         if self._edits.has_new_rate:
             self._judge.expect_new_rate()
@@ -193,7 +199,8 @@ class Steps:
         self._saver.is_wanted = flag or verdict == member.SAVE
         if verdict == member.SAVE:
             checks = {"first_step": self._first, "first_draws": self._first_draws, "history": self._history,
-                      "outline": self._outline, **self._edits.describe()}
+                      "outline": self._outline, "lists": self._lists.sums if self._lists else {},
+                      **self._edits.describe()}
             self._saver.save(step, checks, self._collector.has_gpu, flag)
             if flag and self._member.hold(step):
                 self._begin_witness_steps()
@@ -216,9 +223,13 @@ class Steps:
                 self._drill.note_first_step(baseline)
             old, self._outline = self._outline, outline.make(baseline)
         with guard.CHECK:
+            with undisturbed():
+                self._lists = outline.Lists(baseline, (self._start.manifest or {}).get("lists", {}))
             if self._repeated_first:
+                self._edits.refuse_other_settings()
                 self._judge.compare_first_step(Fingerprint(*self._first or ()), self._repeated_first,
-                                               outline.find_difference(old, self._outline))
+                                               outline.find_difference(old, self._outline),
+                                               self._edits.may_be_edited)
                 self._first = list(self._repeated_first)  # Later copies are held to an accepted edit.
 
     def _note_first(self, new: Fingerprint) -> None:

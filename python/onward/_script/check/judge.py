@@ -4,12 +4,15 @@ A difference is a *suspicion* if step 1 has repeated in that aspect, and nothing
 restore. The task then restores once more. Two attempts that agree with each other are a *proof*. Two careful
 attempts that disagree show only that the script varies.
 """
+import itertools
 import math
 import os
 from typing import Any, Dict, List, Optional, Set, Tuple
 
+import torch
+
 from ..._torch import torch_private
-from .. import member, notes
+from .. import files, guard, member, notes
 from .fingerprints import Collector, Fingerprint
 
 # For each aspect: its name, the words for a difference, and the aspects that cannot repeat without it.
@@ -62,6 +65,15 @@ def _agree(old: Fingerprint, one: Fingerprint, other: Fingerprint, ignored: Set[
     return one.step == other.step and (not apart or is_rounding)
 
 
+def _describe_platform(has_peers: bool) -> List[Any]:
+    """Returns what chooses the kernels, apart from the script. NCCL orders its sums by the hosts' links."""
+    with files.suspended(), open("/proc/cpuinfo", errors="replace") as file:
+        processor = [line for line in itertools.takewhile(str.strip, file)
+                     if line.startswith(("model", "flags", "Features", "CPU part"))]
+    gpu = torch.cuda.is_initialized() and [torch.cuda.get_device_name(), has_peers and os.uname().nodename]
+    return [torch.__version__, torch.get_num_threads(), processor, gpu]
+
+
 class Judge:
     """`start` is the Start of this rank."""
 
@@ -73,25 +85,48 @@ class Judge:
         self._has_other_first_rate = False
         self._repeated_rates: List[Tuple[float, float]] = []  # as recorded, and as they are now
         self._attempt_path, self._first_attempt_path = map(start.own_file, ("attempt", "first_attempt"))
-        self._first_varies_path = os.path.join(start.run, "script", "first_step_varies")
-        self._varies_path = os.path.join(start.run, "script", "varies")
+        self._varies_path, self._platforms_path = map(self._shared_note, ("varies", "has_other_platform"))
         if not self._facts["is_careful"]:
             notes.remove(self._attempt_path)
 
-    def _may_change_kernels(self) -> bool:
-        """A GPU's libraries and the compiler choose their kernels by what the process has computed before."""
-        return self._collector.has_gpu or torch_private.has_compiled()
+    def _shared_note(self, name: str) -> str:
+        return os.path.join(self._start.run, "script", name)
 
-    def compare_first_step(self, old: Fingerprint, new: Fingerprint, other_value: Optional[str]) -> None:
+    @guard.CHECK.guarded
+    def note_platform(self) -> None:
+        """Call this before the first gradient, which carries one rank's kernels to all others."""
+        path, platform = self._start.own_file("platform"), _describe_platform(self._start.ranks > 1)
+        if notes.read(path) != platform:
+            if self._start.manifest:
+                notes.write(self._platforms_path, True)
+            notes.write(path, platform)
+
+    def _may_change_kernels(self) -> bool:
+        """A GPU's libraries and the compiler choose their kernels by what the process has computed before,
+        unless the script has ruled that out."""
+        if not self._collector.has_gpu or torch_private.has_compiled():
+            return torch_private.has_compiled()
+        return not torch.are_deterministic_algorithms_enabled() or torch.backends.cudnn.benchmark \
+            or torch.is_deterministic_algorithms_warn_only_enabled() or os.path.exists(self._platforms_path)
+
+    def compare_first_step(self, old: Fingerprint, new: Fingerprint, other_value: Optional[str],
+                           may_be_edited: bool) -> None:
         """Nothing has been restored yet. So the setup has made other data, or the script varies by itself.
         `other_value` tells of a difference in the outline."""
-        found = find_differences(old, new)
-        rounding = _OTHER_KERNELS if self._may_change_kernels() else _ROUNDED_DATA
+        found, may_change_kernels = find_differences(old, new), self._may_change_kernels()
+        rounding = _OTHER_KERNELS if may_change_kernels else _ROUNDED_DATA
         if _has_other_data(old, new, rounding, bool(other_value)):
-            if other_value or self._repeats_first_step(old, new):
+            self._start.doubts.has_other_first_data = True
+            if other_value or self._repeats_first_step(old, new, "first_step_varies"):
                 self._start.doubts.refuse(
                     "the script's first step differs from that of the saved training, as after a change of "
                     f"its data, batch size, seed or loss: {other_value or next(iter(found.values()))}")
+        elif found.keys() & {"loss", "weights"} and not may_be_edited and not may_change_kernels \
+                and not notes.read(self._platforms_path):
+            if self._repeats_first_step(old, new, "first_bits_vary"):
+                self._start.doubts.refuse(
+                    "the script's first step differs from that of the saved training, as after a change of a "
+                    f"linked or private file, or of an installed package: {next(iter(found.values()))}")
         else:
             notes.remove(self._first_attempt_path)
         self._varying = {each for aspect in found for each in (aspect, *_ASPECTS[aspect][2])}
@@ -103,9 +138,10 @@ class Judge:
             self._start.warn(f"the script has other {lost[0]} when it repeats its step 1, before anything is "
                              f"restored. So onward cannot compare {', '.join(lost)} after a restore{later}")
 
-    def _repeats_first_step(self, old: Fingerprint, new: Fingerprint) -> bool:
-        """Whether two starts have the same other step 1. Does not return in the first of those starts."""
-        if self._start.doubts.are_accepted or notes.read(self._first_varies_path):
+    def _repeats_first_step(self, old: Fingerprint, new: Fingerprint, noise: str) -> bool:
+        """Whether two starts have the same other step 1. Does not return in the first of those starts.
+        The note `noise` spares later starts the attempt."""
+        if self._start.doubts.are_accepted or notes.read(self._shared_note(noise)):
             return False
         edition, *before = notes.read(self._first_attempt_path) or [None]
         if edition != self._start.edition:
@@ -114,7 +150,8 @@ class Judge:
                                     "script starts once more, to see whether it varies by itself")
         if _agree(old, Fingerprint(*before), new, set()):
             return True
-        notes.write(self._first_varies_path, True)
+        notes.write(self._shared_note(noise), True)
+        notes.remove(self._first_attempt_path)
         return False
 
     def expect_new_rate(self) -> None:

@@ -1,17 +1,20 @@
 """Outlines the data that a script's setup has made, so that a refusal can name the value that differs.
 
 The outline has only values that no script varies by itself, as it may vary its batches and its samples.
+The items of a list may vary, so they count only if no restore brings the first start's back.
 """
 import contextlib
+import itertools
 import os
 import zlib
-from typing import Any, Dict, Iterator, Optional, Tuple
+from typing import Any, Dict, Iterator, List, Optional, Tuple
 
+import torch
 from torch.utils.data import DataLoader, IterableDataset, Subset
 
-from ..._variables.baseline import Baseline
+from ..._variables.baseline import Baseline, Entry
 
-_LEAST_NAMES, _MOST_VALUES = 8, 256
+_LEAST_NAMES, _MOST_VALUES, _MOST_ITEMS = 8, 256, 256
 
 
 def _describe(value: Any) -> Iterator[Tuple[str, Any]]:
@@ -40,3 +43,45 @@ def make(baseline: Baseline) -> Dict[str, int]:
 def find_difference(old: Dict[str, int], new: Dict[str, int]) -> Optional[str]:
     return next((f"{name[-120:]} is {new[name]}, and was {number}" for name, number in old.items()
                  if new.get(name, number) != number), None)
+
+
+def _sample(item: Any, depth: int = 0) -> Any:
+    """Returns a few values that tell the items of a data set apart. A folder may differ by the job."""
+    kind = type(item)
+    if kind in (int, float) or issubclass(kind, (str, os.PathLike)):
+        return os.path.basename(str(item))[:64]
+    if kind is torch.Tensor and item.is_cpu or kind.__name__ == "ndarray" and not item.dtype.hasobject:
+        flat = item.reshape(-1)
+        return flat[::len(flat) // 8 + 1].tolist()
+    if issubclass(kind, (tuple, list, dict)) and depth < 2:
+        return [_sample(each, depth + 1) for each in itertools.islice(
+            item.values() if isinstance(item, dict) else item, 4)]
+    return None
+
+
+def _sum_items(items: List[Any]) -> int:
+    total = len(items)
+    with contextlib.suppress(Exception):  # A tensor may lack a storage.
+        for item in items[::len(items) // _MOST_ITEMS + 1]:
+            total = zlib.crc32(ascii(_sample(item)).encode(), total)
+    return total
+
+
+class Lists:
+    """Knows the order of the setup's long lists, since a script may split its data by that order."""
+
+    def __init__(self, baseline: Baseline, saved: Dict[str, int]) -> None:
+        entries = list(itertools.islice((each for each in baseline.entries if each.type is list
+                                         and len(each.get()) >= 2 * _LEAST_NAMES), _MOST_VALUES))
+        named = {each.name(): each for each in entries}
+        self._baseline = baseline
+        self.sums = {name: _sum_items(each.get()) for name, each in named.items()}
+        self._others: Dict[str, Entry] = {name: named[name] for name, total in self.sums.items()
+                                          if saved.get(name, total) != total}
+
+    def list_unrestored(self) -> List[str]:
+        """Returns the lists that differ from those of the first start, and that the load has left alone."""
+        if self._others:
+            self._baseline.forget_dead()
+        return [name for name, each in self._others.items()
+                if type(each.get()) is list and _sum_items(each.get()) == self.sums[name]]
