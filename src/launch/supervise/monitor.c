@@ -245,6 +245,26 @@ void monitor_look_for_work(struct monitor *monitor, bool is_anew)
         task_tell_type(monitor->task, SUPERVISOR_WORK_SEEN);
 }
 
+/* The kill of a fixed rank loses all steps since the newest copy, so a stop waits while the ranks
+ * work. The end of the job needs time for that copy's checkpoint, and for the requeue. */
+bool monitor_must_hurry(struct monitor *monitor)
+{
+    static const double look_s = 1, idle_s = 4, reserve_s = 10;
+    const struct supervisor *supervisor = &monitor->task->supervisor;
+    const struct stop_request *stop = &supervisor->stop;
+    double now_s = clock_now_s(), end_s = supervisor->policy.job_end_s;
+    if (!stop->is_asked || (!stop->is_taken && now_s < stop->asked_s + look_s))
+        return false;
+    if (!monitor->task->settings->has_fixed_ranks || (end_s != 0 && now_s > end_s - reserve_s))
+        return true;
+    /* A look interrupts a rank that computes, and most stops end within a step. */
+    if (now_s > fmax(monitor->looked_s, stop->asked_s) + look_s) {
+        monitor_look_for_work(monitor, monitor->looked_s < stop->asked_s);
+        monitor->looked_s = now_s;
+    }
+    return now_s > fmax(stop->asked_s + look_s, supervisor->run.hang.quiet_since_s) + idle_s;
+}
+
 /* Ranks that are left alone are not asked for their stacks, since that would cut a sleep short. */
 void monitor_tell_hang(struct monitor *monitor, double limit_s, bool restarts)
 {

@@ -56,6 +56,7 @@ struct monitor {
     struct timing timing;
     struct opening_watch opening;
     struct disk_full disk;
+    double looked_s; /* when a stop last asked whether the ranks work */
 };
 
 /* Call this when an incarnation begins. */
@@ -79,6 +80,8 @@ void monitor_note_activity(struct monitor *monitor, enum activity activity);
 
 /* These carry out DO_LOOK_FOR_WORK and DO_TELL_HANG. */
 void monitor_look_for_work(struct monitor *monitor, bool is_anew);
+/* Returns whether a stop needs the shorter limits of beats_hurry. Call this in each turn. */
+bool monitor_must_hurry(struct monitor *monitor);
 void monitor_tell_hang(struct monitor *monitor, double limit_s, bool restarts);
 
 /* Returns true if every rank has reported its exit, or was lost with its host. */

@@ -445,9 +445,7 @@ static void demand_calls(struct supervision *s)
  * at the files, so that the files hold all that mpirun's processes wrote. */
 static void look_for_failure(struct supervision *s, bool is_gone, bool lingers)
 {
-    const struct stop_request *stop = &s->task.supervisor.stop;
-    beats_hurry(s->monitor.detector.beats,
-                stop->is_asked && (stop->is_taken || clock_now_s() - stop->asked_s > 1));
+    beats_hurry(s->monitor.detector.beats, monitor_must_hurry(&s->monitor));
     bool is_cut_off = detector_look(&s->monitor.detector, &s->task.watch.status, s->task.cut_off,
                                     sizeof s->task.cut_off);
     monitor_look(&s->monitor);
