@@ -68,6 +68,7 @@ python_files = \
 	python/onward/_script/entry.py \
 	python/onward/_script/errors.py \
 	python/onward/_script/evidence.py \
+	python/onward/_script/exit_calls.py \
 	python/onward/_script/export.py \
 	python/onward/_script/files/__init__.py \
 	python/onward/_script/files/compressed.py \

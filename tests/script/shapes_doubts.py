@@ -1,4 +1,5 @@
 """Scripts with child processes and threads, and scripts that a person edits by the environment."""
+import atexit
 import fcntl
 import hashlib
 import itertools
@@ -218,6 +219,23 @@ def run_of_sweep():
         loss = update(model, optimizer, torch.randn(4, 4))
         if step % every == 0:
             enter_row(os.environ["FORM"], f"{name}-{step}", loss)
+
+
+def exit_handlers():
+    atexit._clear()  # Those belong to pytest.
+    model, optimizer = begin()
+    losses, written = [], []
+    atexit.register(written.append, "setup")
+    for step in range(1, 13):
+        losses.append(update(model, optimizer, torch.randn(4, 4)))
+        if step % 3 == 1:
+            atexit.register(lambda number: written.append((number, len(losses))), step)
+        if step == 2:
+            atexit.register(written.clear)
+        if step == 8:
+            atexit.unregister(written.clear)
+    atexit._run_exitfuncs()
+    return model, repr(written)
 
 
 if __name__ == "__main__":

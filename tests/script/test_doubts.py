@@ -41,6 +41,10 @@ def test_environments_of_gymnasium_come_back(task):
     comes_back(task, "vector_environments", [3, 30])
 
 
+def test_exit_handlers_come_back(task):
+    comes_back(task, "exit_handlers", [3, 5, 11])
+
+
 def test_helpers_are_no_reason_to_refuse(task):
     comes_back(task, "helpers", [5])
 

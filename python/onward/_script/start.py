@@ -12,7 +12,7 @@ from typing import Any, List, NoReturn, Set
 
 from .._runtime import stack_dump, tested
 from .._variables import children, choices
-from . import files, guard, member, notes, place, preload, rewriting
+from . import exit_calls, files, guard, member, notes, place, preload, rewriting
 from .chance import Chance
 from .check import drill_clock
 from .children import line
@@ -89,6 +89,7 @@ class Start:
         choices.is_used = True
         children.own_folders = (os.path.join(os.path.realpath(run), ""),)
         stack_dump.offer()
+        exit_calls.install()
         number = facts["start"]
         lesson = os.path.join(run, "script", f"relearned.{facts.get('previous', number - 1)}")
         goes_back = os.path.exists(lesson) and self.member.is_connected
@@ -164,6 +165,7 @@ class Start:
     def end_setup(self) -> None:
         self.join()
         self.chance.end()
+        exit_calls.end_setup()
         self.signals.begin()
         self.imports.end(self.run, self.rank)
         if self.member.facts["drill"]:
@@ -189,6 +191,7 @@ class Start:
 
     def arrive(self) -> None:
         self.manifest, self.trackers.is_on_the_way, self.snapshot.restored = None, False, []
+        exit_calls.arrive()
         with contextlib.suppress(OSError):
             os.remove(self.own_file("failed"))
 

@@ -11,7 +11,7 @@ from .._variables.capture import Capture
 from .._variables.fields import ABSENT
 from .._variables.restore import Restore
 from .._variables.sight import Sight, undisturbed
-from . import clocks, files
+from . import clocks, exit_calls, files
 from .control_flow import is_dead
 from .data import generators
 from .data.iterators import Iterators
@@ -63,6 +63,7 @@ class State:
     @staticmethod
     def _scopes(functions: Dict[str, Any]) -> Dict[str, Dict[str, Any]]:
         return {"0:onward.keep": {f"kept{index}": each for index, each in enumerate(choices.kept)},
+                "0:atexit": {"exit_calls": exit_calls.calls},
                 **{name: frames.read(frame) for name, frame in functions.items()}}
 
     def walk(self, loop: Loop) -> Baseline:
