@@ -13,15 +13,14 @@ enum { SLOT_FREE, SLOT_FILLING, SLOT_USED };
 
 static struct progress *map(int fd)
 {
-    void *memory = mmap(NULL, sizeof(struct progress), PROT_READ | PROT_WRITE,
-                        MAP_SHARED | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
+    void *memory = mmap(NULL, sizeof(struct progress), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     return memory == MAP_FAILED ? NULL : memory;
 }
 
 bool family_begin(void)
 {
-    int fd = files.is_script ? memfd_create("onward-files", MFD_CLOEXEC) : -1;
-    if (files.is_script && (fd < 0 || ftruncate(fd, sizeof(struct progress)) != 0))
+    int fd = memfd_create("onward-files", MFD_CLOEXEC);
+    if (fd < 0 || ftruncate(fd, sizeof(struct progress)) != 0)
         return false;
     struct progress *progress = map(fd);
     if (!progress)
@@ -60,7 +59,7 @@ bool family_join(const char *address)
 
 bool family_is_child(void)
 {
-    return files.is_script && files.progress && files.pid != files.progress->rank.pid;
+    return files.progress && files.pid != files.progress->rank.pid;
 }
 
 void family_announce(enum files_phase phase)
@@ -91,7 +90,7 @@ bool family_put(enum shelf shelf, const struct slot *given)
 
 struct slot *family_next(enum shelf shelf, struct slot *slot)
 {
-    if (!files.is_script || !files.progress)
+    if (!files.progress)
         return NULL;
     struct slot *first = files.progress->slots[shelf];
     for (slot = slot ? slot + 1 : first; slot < first + FAMILY_SLOTS; slot++)
