@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -13,14 +14,19 @@ enum { SLOT_FREE, SLOT_FILLING, SLOT_USED };
 
 static struct progress *map(int fd)
 {
-    void *memory = mmap(NULL, sizeof(struct progress), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    void *memory = mmap(NULL, sizeof(struct progress), PROT_READ | PROT_WRITE,
+                        MAP_SHARED | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
     return memory == MAP_FAILED ? NULL : memory;
 }
 
 bool family_begin(void)
 {
-    int fd = memfd_create("onward-files", MFD_CLOEXEC);
-    if (fd < 0 || ftruncate(fd, sizeof(struct progress)) != 0)
+    /* The limit on the size of files holds for a memfd too, and must not end a compiled program. */
+    struct rlimit limit;
+    bool is_shared = files.is_script || (getrlimit(RLIMIT_FSIZE, &limit) == 0 &&
+                                         limit.rlim_cur >= sizeof(struct progress));
+    int fd = is_shared ? memfd_create("onward-files", MFD_CLOEXEC) : -1;
+    if (is_shared && (fd < 0 || ftruncate(fd, sizeof(struct progress)) != 0))
         return false;
     struct progress *progress = map(fd);
     if (!progress)

@@ -41,7 +41,7 @@ struct launch {
 
 static bool is_on(void)
 {
-    return call_is_watched() && *library;
+    return call_is_watched() && files.progress->fd >= 0 && *library;
 }
 
 /* The first letter says whether the program would do harm if it ran unfollowed. */
