@@ -12,7 +12,7 @@ from typing import Any, List, NoReturn, Set
 
 from .._runtime import stack_dump, tested
 from .._variables import children, choices
-from . import files, guard, member, notes, place, preload, rewriting
+from . import exit_calls, files, guard, member, notes, place, preload, rewriting
 from .chance import Chance
 from .check import drill_clock
 from .children import line
@@ -89,6 +89,7 @@ class Start:
         choices.is_used = True
         children.own_folders = (os.path.join(os.path.realpath(run), ""),)
         stack_dump.offer()
+        exit_calls.install()
         number = facts["start"]
         lesson = os.path.join(run, "script", f"relearned.{facts.get('previous', number - 1)}")
         goes_back = os.path.exists(lesson) and self.member.is_connected
@@ -129,6 +130,12 @@ class Start:
     def own_file(self, name: str) -> str:
         return os.path.join(self.run, "script", f"{name}.{self.name}")
 
+    @guard.SAVING.guarded
+    def mark(self, name: str) -> None:
+        """Tells the launcher whether a start without a state may follow (src/base/job_step.h)."""
+        with files.suspended(), contextlib.suppress(OSError):
+            os.symlink(".", os.path.join(self.run, "start-marks", name))
+
     def _shared_chance(self) -> str:
         return os.path.join(os.path.dirname(self.run), f"chance.{self.name}")
 
@@ -159,6 +166,7 @@ class Start:
     def end_setup(self) -> None:
         self.join()
         self.chance.end()
+        exit_calls.end_setup()
         self.signals.begin()
         self.imports.end(self.run, self.rank)
         if self.member.facts["drill"]:
@@ -184,6 +192,7 @@ class Start:
 
     def arrive(self) -> None:
         self.manifest, self.trackers.is_on_the_way, self.snapshot.restored = None, False, []
+        exit_calls.arrive()
         with contextlib.suppress(OSError):
             os.remove(self.own_file("failed"))
 
@@ -192,8 +201,10 @@ class Start:
         self.member.close()
 
     def _begin_training(self, torch: Any) -> None:
+        self.mark("may_train")
         if tuple(int(each) for each in torch.__version__.split(".")[:2]) < _LEAST_TORCH:
             self.warn(f"PyTorch {torch.__version__} is too old, so no state is saved; expected 2.1 or later")
+            self.mark("unsaved")
             return
         from .._torch import torch_private
         from . import training
@@ -221,6 +232,7 @@ class Start:
     def give_up(self, reason: str) -> None:
         if not self.place.is_lost:
             self.place.is_lost = True
+            self.mark("unsaved")
             self.name_unsaved(f"{guard.SAVING.loss}: {reason}")
 
     def _keep_traceback(self, fault: guard.Fault) -> str:
