@@ -53,7 +53,6 @@ python_files = \
 	python/onward/_script/children/line.py \
 	python/onward/_script/children/state.py \
 	python/onward/_script/clocks.py \
-	python/onward/_script/control_flow.py \
 	python/onward/_script/data/__init__.py \
 	python/onward/_script/data/generators.py \
 	python/onward/_script/data/iterators.py \
@@ -122,7 +121,9 @@ python_files = \
 	python/onward/_steps/__init__.py \
 	python/onward/_steps/audit.py \
 	python/onward/_steps/loop.py \
+	python/onward/_steps/loop_variables.py \
 	python/onward/_steps/notes.py \
+	python/onward/_steps/once_changes.py \
 	python/onward/_steps/parcels.py \
 	python/onward/_steps/parts.py \
 	python/onward/_steps/playing.py \
@@ -131,6 +132,7 @@ python_files = \
 	python/onward/_steps/shared_map.py \
 	python/onward/_steps/step_start.py \
 	python/onward/_steps/steps.py \
+	python/onward/_steps/variables.py \
 	python/onward/_steps/vote.py \
 	python/onward/_sums/__init__.py \
 	python/onward/_sums/deferred_sum.py \
@@ -176,6 +178,7 @@ python_files = \
 	python/onward/_variables/choices.py \
 	python/onward/_variables/compiled.py \
 	python/onward/_variables/concurrency.py \
+	python/onward/_variables/control_flow.py \
 	python/onward/_variables/fields.py \
 	python/onward/_variables/figures.py \
 	python/onward/_variables/frames.py \

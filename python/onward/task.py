@@ -17,6 +17,7 @@ from ._steps.parts import Parts, Weight
 from ._steps.shared_map import Workers, shared_map
 from ._steps.steps import Steps
 from ._values import seeds
+from ._variables import choices
 from ._variables.kept import Values
 
 if TYPE_CHECKING:
@@ -60,6 +61,9 @@ def is_below_launcher() -> bool:
 def is_launched() -> bool:
     """Whether onward's launcher or mpirun has started this program."""
     return any(name in os.environ for name in (library.PROGRAM_VARIABLE, *_LAUNCH_VARIABLES))
+
+
+choices.is_used |= is_launched()
 
 
 def open_calls() -> library.Calls:
@@ -125,7 +129,10 @@ class Task(Member):
         return shared[0] if shared else value
 
     def keep(self, **named: object) -> Values:
-        """Names what changes from step to step.
+        """Names values for the checkpoints, where onward.load() and `onward ckpt export` find them.
+
+        In a program with PyTorch, onward also finds and saves what else the loop changes. Any other program
+        has to name all that changes from step to step.
 
         Args:
             named: Objects with state_dict(), dicts, arrays or plain values. With `keep(best=best)` onward
@@ -304,6 +311,8 @@ class Task(Member):
 
     def once(self, work: Callable[[], Result], busy_s: float = 3600) -> Result:
         """Lets one worker do some work, or the next if that one is lost. All workers must call it.
+
+        In a program with PyTorch, what the work changes in the variables changes on all workers.
 
         Args:
             work: Is called without arguments.

@@ -8,6 +8,8 @@ import onward
 from onward._ranks.world import world
 from onward._runtime import library
 from onward._runtime.alone import Alone
+from onward._variables import choices
+from onward._variables.ownership import own_modules
 
 
 def pytest_runtest_setup():
@@ -31,13 +33,27 @@ class Scripted(Alone):
     """`losses`: in these sums the worker first computes some parts in vain. `arrival`: it is a newcomer.
 
     `totals`: what another run has summed. In the sums of `missed` the worker gets that and computes nothing.
+    `messages`: what another run has `sent` in task.once(). The worker gets those, and does no such work.
     """
 
-    def __init__(self, losses=(), arrival=None, is_stored=False, totals=None, missed=()):
+    asks_for_state = True
+
+    def __init__(self, losses=(), arrival=None, is_stored=False, totals=None, missed=(), messages=(),
+                 directory=None):
         super().__init__()
         self.losses, self.arrival, self.is_stored, self.missed = set(losses), arrival, is_stored, missed
         self.totals, self.states, self.metrics, self.warnings = totals or {}, {}, {}, []
         self.sums, self.is_in_vain = 0, False
+        self.messages, self.sent, self.directory = list(messages), [], directory
+
+    def run_directory(self, handle):
+        return bytes(self.directory) if self.directory else super().run_directory(handle)
+
+    def take_turn(self, handle, result):
+        given = self.messages and (library.OK, self.messages.pop(0))
+        code, result = given or super().take_turn(handle, result)
+        self.sent += [result] if code == library.OK else []
+        return code, result
 
     def warn(self, _handle, text):
         self.warnings.append(text.decode())
@@ -83,8 +99,12 @@ class Scripted(Alone):
 
 
 @pytest.fixture
-def start(monkeypatch):
+def start(monkeypatch, request):
     """start(parts, **script) makes a task. Its library is task.script."""
+    for each in (monkeypatch, request, *own_modules().values()):  # The search for state would walk them.
+        if each is not request.module:
+            monkeypatch.setitem(choices.ignored, id(each), each)
+
     def make(parts=4, steps=None, pickled=False, **script):
         scripted = Scripted(**script)
         monkeypatch.setattr(onward.task, "open_calls", lambda: scripted)

@@ -9,7 +9,7 @@ import types
 
 import pytest
 
-from onward._script.control_flow import ControlFlow
+from onward._variables.control_flow import ControlFlow
 
 # `look(N)` lies in N `for` loops. `look(N, True)` lies in a `while` loop, too.
 SOURCES = """

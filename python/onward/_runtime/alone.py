@@ -23,7 +23,7 @@ def _add(kind: int, left: Any, right: Any) -> None:
 class Alone(library.Calls):
     """Adds in the order of the library's tree (doc/developers/sum.md), so the result has the same bits."""
 
-    is_launched, incarnation = False, "0"
+    is_launched, asks_for_state, incarnation = False, False, "0"
 
     def __init__(self, parts: int = 0) -> None:
         self._parts = parts

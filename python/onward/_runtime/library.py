@@ -229,6 +229,7 @@ class Calls:
 
     incarnation: str  # names the file of an exception
     is_launched = True  # False: the program runs alone
+    asks_for_state = True  # False: there are neither newcomers nor checkpoints
     has_ended = False  # True: an error code is that of the whole task, and not of this program's call
     _settings: Dict[str, str] = {}  # of open()
 

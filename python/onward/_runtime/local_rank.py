@@ -42,6 +42,13 @@ def _preferred(directory: str) -> List[int]:
     return sorted(range(len(numbers)), key=lambda index: doubts.get(numbers[index], (False, 0)))
 
 
+class LocalRank(int):
+    """Marks a number that belongs to its process. A newcomer's variable keeps its own."""
+
+    def __reduce__(self) -> Tuple[type, Tuple[int]]:
+        return int, (int(self),)
+
+
 def claim(directory: str) -> int:
     """This process's number in the task of `directory`: the lowest free one, unless its GPU has failed."""
     global gpus

@@ -97,7 +97,7 @@ class Member:
         A process that replaces a lost one gets the number of that one, unless its GPU has failed and another
         is free. Spares have numbers, too.
         """
-        return local_rank.claim(self.directory)
+        return local_rank.LocalRank(local_rank.claim(self.directory))
 
     @property
     def workers(self) -> int:

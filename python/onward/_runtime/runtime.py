@@ -106,6 +106,11 @@ class Runtime:
         return self._calls.is_launched
 
     @property
+    def asks_for_state(self) -> bool:
+        """Whether a newcomer or a checkpoint may need the program's state."""
+        return self._calls.asks_for_state
+
+    @property
     def incarnation(self) -> str:
         """Names the start of mpirun."""
         return self._calls.incarnation

@@ -12,7 +12,7 @@ from .._variables.fields import ABSENT
 from .._variables.restore import Restore
 from .._variables.sight import Sight, undisturbed
 from . import clocks, files
-from .control_flow import is_dead
+from .._variables.control_flow import is_dead
 from .data import generators
 from .data.iterators import Iterators
 from .place import Loop

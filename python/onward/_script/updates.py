@@ -10,7 +10,7 @@ import torch
 
 from .._torch import torch_private
 from . import guard, place, rewriting
-from .control_flow import ControlFlow
+from .._variables.control_flow import ControlFlow
 from .graphs import Graphs
 from .place import Loop, Place
 from .state import is_of_onward, running_frames

@@ -5,7 +5,6 @@ from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, O
 
 from .._ranks.exchange import Exchange, Sent
 from .._runtime import injected
-from .._runtime.doubts import Doubts
 from .._runtime.member import Member, number
 from .._runtime.runtime import Vector, clear
 from .._sums.summand import Summand
@@ -49,7 +48,7 @@ class Parts:
 
     def __init__(self, member: Member, steps: Steps, has_ranks: bool) -> None:
         self._member, self._steps, self._has_ranks = member, steps, has_ranks
-        self.doubts = Doubts(member.runtime)
+        self.doubts = steps.doubts
         self._stage = Stage(has_ranks, self.doubts)
         self._audit = Audit(member, steps, self.doubts)
         self.means: Dict[str, float] = {}
@@ -146,7 +145,7 @@ class Parts:
         generators = [each for each in steps.kept.objects() if seeds.is_generator(each)]
         call = _Call(batch, count, weight, summand, self._make_checks(batch, summand), generators)
         outside = seeds.snapshot(generators)
-        self._stage.begin(model, len(call.checks) > 1, None if steps.variables else generators)
+        self._stage.begin(model, len(call.checks) > 1, None if steps.has_trainer else generators)
         summand.begin()
         self._audit.begin()
         summand.is_audited = self._audit.compares
@@ -172,7 +171,7 @@ class Parts:
             seeds.restore(outside, generators)
         steps.open_call = ""
         steps.splits += 1
-        steps.start.forget()
+        steps.forget_start()
         self._take_total(total, told, summand, weight == "sum")
 
     def _sum(self, call: _Call) -> Generator[Any, None, Vector]:

@@ -13,6 +13,7 @@ from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Op
 
 from .._data import sources
 from .._runtime import runtime
+from .._runtime.doubts import Doubts
 from .._runtime.member import Member
 from .._values import packing, seeds, tree
 from .._variables.kept import Kept
@@ -22,6 +23,8 @@ from .rollback import Rollback
 from .step_start import StepStart
 
 _MOST_WAITING = 8
+_CHECKED_STEPS = (1, 2, 4, 8)  # Before these, onward looks for changes that it cannot follow.
+_CHANGES = " changes"  # ends the key of what a once() before the first loop has changed
 
 
 @dataclasses.dataclass
@@ -38,6 +41,7 @@ class Position:
     parcel_bytes: int = 0  # the room of each part for task.collect()
     cut: List[int] = dataclasses.field(default_factory=list)  # of sharded state: host failures, then hosts
     sums_bfloat16: bool = False  # A task of onward 0.4 keeps its bits, and so sums in float32.
+    finds_state: bool = False  # A task of an earlier release has only what task.keep() names.
 
 
 class _Arrival(NamedTuple):
@@ -67,8 +71,11 @@ class Steps:
         self.start = StepStart()
         self._saver: Any = None
         self._meetings: Any = None
-        self.variables: Any = None  # a trainers.variables.Variables
+        self.doubts, self._messages = Doubts(self._runtime), results.Messages(self._runtime)
+        self.has_trainer = False  # A trainer makes `variables` itself, and undoes what each part changes.
+        self.variables: Any = None  # a variables.Variables
         self.at_pass: Any = None  # those that the running pass over the data has begun with
+        self._at_epoch: Any = None  # those that the running epoch has begun with, and the generators
         self._persistent: Any = None  # refers weakly to the newest pass's loader, if its processes stay
         self._streams: List[Dict[str, Any]] = []  # the facts of each pass over a stream within this loop
         self._passes, self._is_fetching = 0, False  # So many of those have begun in this process.
@@ -183,10 +190,13 @@ class Steps:
                                   "the program ended before it reached the task's step; expected the loops "
                                   "that the task began with, and task.epochs() in place of range()")
         self.source = None
+        if not self.has_trainer:
+            self.variables = self.at_pass = self._at_epoch = None
         self.rollback.tell_unchecked()
         self._runtime.finish()
         while self._next() > 0:
             pass
+        self._messages.remove_files()
         self._runtime.close()
 
     # ---- the state -------------------------------------------------------------------------------
@@ -199,17 +209,42 @@ class Steps:
             self.sharded.reshard()
         return Model(self.kept.objects())
 
-    def _state(self) -> Dict[str, Any]:
+    @property
+    def _loop_variables(self) -> Any:
+        """A loop_variables.LoopVariables, or None."""
+        return None if self.has_trainer else self.variables
+
+    def _find_state(self) -> None:
+        """Is called as an outermost loop begins. Every process comes there, also one that skips the loop."""
+        if any(epoch is not None for epoch, _ in self.position.epoch_loops):
+            return
+        self.position.finds_state = self._goal.finds_state if self._arrival else \
+            self.position.finds_state or self._is_before_loops
+        if self.has_trainer or not self.position.finds_state or "torch" not in sys.modules:
+            return
+        from .loop_variables import LoopVariables, keep_trained
+        self._runtime.busy()
+        keep_trained(self.kept)
+        if not self.variables and self._runtime.asks_for_state:
+            self.variables = LoopVariables(self.kept, self.doubts)
+
+    @property
+    def _is_before_loops(self) -> bool:
+        return not self.position.step_loops and not self.position.epoch_loops
+
+    def _state(self, is_for_undoing: bool = False) -> Dict[str, Any]:
         model = self.model()
         values, how = self.kept.dump()
         return {"configs": self._configs(), "shards": self.sharded and self.sharded.describe(),
                 "values": values, "how": how, "position": dataclasses.asdict(self.position),
                 "torch": model and model.dump(), "mark": self.source and self.source.mark(),
                 "generators": seeds.snapshot(), **self._describe_pass(),
-                "variables": self.variables and self.variables.save()}
+                "variables": self.variables and (self.variables.save_for_undoing() if is_for_undoing
+                                                 else self.variables.save())}
 
     def _describe_pass(self) -> Dict[str, Any]:
-        found = {"streams": self._streams, "at_pass": self.at_pass, "unjudged": self.rollback.unjudged}
+        found = {"streams": self._streams, "at_pass": self.at_pass, "at_epoch": self._at_epoch,
+                 "unjudged": self.rollback.unjudged}
         return {name: each for name, each in found.items() if each}
 
     def _configs(self) -> Dict[str, str]:
@@ -231,18 +266,29 @@ class Steps:
             self.start.note(self._member.step + (self._has_begun and not has_batch), state, self.model,
                             is_urgent=not has_batch)
 
+    def forget_start(self) -> None:
+        """The step has gone too far to be taken back."""
+        self.start.forget()
+        if self._loop_variables:
+            self._loop_variables.forget_start()
+
     def pack_start(self) -> Optional[Tuple[int, memoryview]]:
         """After an exception: the unfinished step, and the state with which it began, if that is known."""
         state, model = self.start.restore(), self.model()
         if not state or not self.position.is_finite and tree.has_nan(state["values"]):
             return None
-        state.update(configs=self._configs(), shards=None, torch=model and model.dump(),
-                     variables=self.variables and self.variables.save_start(), **self._describe_pass())
+        state.update(variables=self.variables and self.variables.save_start(), configs=self._configs(),
+                     shards=None, torch=model and model.dump(), **self._describe_pass())
+        if self.variables and not state["variables"]:
+            return None
         return self.start.step, (self._tensor_saver().pack_alone(state, model, _allocate) if model
                                  else packing.pack(state, _allocate))
 
     def _pack(self, allocate: runtime.Allocate) -> memoryview:
         return packing.pack(self._state(), allocate)
+
+    def _pack_for_undoing(self, allocate: runtime.Allocate) -> memoryview:
+        return packing.pack(self._state(is_for_undoing=True), allocate)
 
     def _tensor_saver(self) -> Any:
         from .._state.saving import Saver
@@ -337,6 +383,7 @@ class Steps:
     def epochs(self, numbers: range) -> Iterator[int]:
         """See Task.epochs()."""
         self.join()
+        self._find_state()
         position, number = self.position, len(self.position.epoch_loops)
         entry: List[Any] = [None, position.step_loops]
         position.epoch_loops.append(entry)
@@ -355,9 +402,20 @@ class Steps:
                 position.results = {key: each for key, each in position.results.items()
                                     if not key.startswith(f"epoch {number} ")}
                 self._is_last_epoch = epoch == numbers[-1]
+                self._begin_epoch()
                 yield epoch
         finally:
             entry[:], self._onces = (None, position.step_loops), 0
+
+    def _begin_epoch(self) -> None:
+        """A newcomer runs the code before the epoch's first batch with the variables that the others had."""
+        generators = list(filter(seeds.is_generator, self.kept.objects()))
+        if self._loop_variables and not self._arrival:
+            self._at_epoch = [self.variables.save(is_light=True), seeds.snapshot(generators)]
+        elif self._loop_variables and (found := self._unpack("at_epoch")):
+            self._at_epoch = found
+            self.variables.load(found[0])
+            seeds.restore(found[1], generators)
 
     def _limit_threads(self) -> None:
         """Happens once, so that the program can choose another number."""
@@ -385,6 +443,7 @@ class Steps:
         """See Task.steps()."""
         self.join()
         self.kept.check()
+        self._find_state()
         self._adopt_shards()
         self.position.step_loops += 1
         self._onces, mark = 0, None
@@ -398,6 +457,8 @@ class Steps:
             self.position.sums_bfloat16 = True
         source = self._open(data)
         self._begin_pass(source)
+        if self._loop_variables:
+            self._loop_variables.begin_pass(data)
         self.rollback.begin_loop(data, self._is_last_epoch if self.position.epoch_loops
                                  else self.position.step_loops == 1)
         self._runtime.may_detour = lambda: self._may_detour(data)
@@ -411,12 +472,14 @@ class Steps:
                 self._next(may_rejoin=self._can_begin_again(data))
                 if self._runtime.is_behind:
                     break
-                pack = self._pack if self._can_begin_again(data) else None
+                if self._loop_variables and self._member.step in _CHECKED_STEPS:
+                    self._loop_variables.refuse_uncopyable(self.model())
+                pack = self._pack_for_undoing if self._can_begin_again(data) else None
                 self.rollback.begin_step(self.index, self._is_over(), pack)
                 self._note_start(source, has_batch=True)
                 self._member.enter_step()
                 yield batch
-                self.start.forget()
+                self.forget_start()
                 if self.source is not source:
                     raise RuntimeError("steps: another loop over task.steps() ran within this one; expected "
                                        "one at a time, as in task.steps(zip(first, second))")
@@ -508,17 +571,38 @@ class Steps:
                                "in mid-epoch; task.enumerate(...) has the right numbers")
 
     # ---- work that is done once ------------------------------------------------------------------
-    def _share(self, work: Callable[[], Any], busy_s: float, key: str = "") -> Any:
-        def pickled_result() -> bytes:
+    def _share(self, work: Callable[[], Any], busy_s: float, key: str = "", watched: Any = None) -> Any:
+        """The other workers repeat what the `watched` function changes. The work calls that function."""
+        has_worked, is_lasting = False, self._is_before_loops  # No baseline will have such changes.
+
+        def message() -> bytes:
+            nonlocal has_worked
             self._runtime.busy(busy_s)
-            return results.dump(work())
+            recording, has_worked = watched and self._record(watched), True
+            result = results.dump(work())
+            return self._messages.write(result, recording.end() if recording else b"", is_lasting)
 
         self.begin_round("once")
-        result = self._runtime.once(pickled_result)
+        result, changes = self._messages.take(self._runtime.once(message), is_lasting)
         self.open_call = ""
         if key and result:
             self.position.results[key] = result
+        if changes and is_lasting:
+            self.position.results[key + _CHANGES] = changes
+        if changes and not has_worked:
+            self._repeat(watched, self._messages.read_changes(changes))
         return pickle.loads(result) if result else None
+
+    def _record(self, work: Callable[[], Any]) -> Any:
+        """A once_changes.Recording, or None if no other process needs one or onward cannot search."""
+        if self.has_trainer or "torch" not in sys.modules or not self._runtime.asks_for_state:
+            return None
+        from .once_changes import Recording
+        return Recording(work, self.model().modules if self.sharded and self.sharded.units else [])
+
+    def _repeat(self, work: Callable[[], Any], changes: bytes) -> None:
+        from . import once_changes
+        once_changes.apply(work, changes)
 
     def _key_of_once(self) -> str:
         loops = self.position.epoch_loops
@@ -542,11 +626,13 @@ class Steps:
             self.sharded.reshard()  # The work does that on one worker, and all must stay alike.
         key = "" if self.source else self._key_of_once()
         if self._arrival:
+            if changes := self._goal.results.get(key + _CHANGES):
+                self._repeat(work, self._messages.read_changes(changes, is_trusted=False))
             stored = self._goal.results.get(key)
             is_trusted = not self._arrival.is_stored or self._member.pickled
             harmless_alone: tree.Names = set()
             return None if stored is None else tree.unpickle(stored, True if is_trusted else harmless_alone)
-        result = self._share(without_trace, busy_s, key)
+        result = self._share(without_trace, busy_s, key, work)
         if not self.source:
             self._runtime.busy()
         return result

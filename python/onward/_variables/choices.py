@@ -3,7 +3,7 @@ from typing import Any, Callable, Dict, List, Optional, Tuple, TypeVar
 
 Value = TypeVar("Value")
 
-is_used = False  # Without `onward torchrun` or a trainer both functions hold on to nothing.
+is_used = False  # In a program that runs without onward both functions hold on to nothing.
 kept: List[Any] = []
 kept_by_calls: List[Tuple[Callable[[], Any], Callable[[Any], Any]]] = []
 ignored: Dict[int, Any] = {}
@@ -11,9 +11,9 @@ ignored: Dict[int, Any] = {}
 
 def keep(value: Value, get: Optional[Callable[[], Any]] = None,
          put: Optional[Callable[[Any], Any]] = None) -> Value:
-    """Adds an object to the state that `onward torchrun` saves, and returns it.
+    """Adds an object to the state that onward finds and saves, and returns it.
 
-    Call it in the script's setup. It has no effect under another launcher.
+    Call it in the script's setup. It has no effect in a program that runs without onward.
 
     Args:
         value: An object that no variable reaches, such as a library's global, or one whose state is in C.
@@ -33,7 +33,7 @@ def keep(value: Value, get: Optional[Callable[[], Any]] = None,
 
 
 def ignore(value: Value) -> Value:
-    """Leaves an object out of the state that `onward torchrun` saves, and returns it.
+    """Leaves an object out of the state that onward finds and saves, and returns it.
 
     After a restart the object is as the script's setup and first step leave it. That suits a cache.
 

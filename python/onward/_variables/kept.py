@@ -61,12 +61,12 @@ def load_state_dict(target: Any, state: Any) -> None:
 class _Variable:
     """A named value. If the caller has it in a variable of that name, the value follows that variable."""
 
-    def __init__(self, name: str, value: Any, frame: types.FrameType) -> None:
+    def __init__(self, name: str, value: Any, frame: Optional[types.FrameType]) -> None:
         self._name, self._value = name, value
         self._frame: Optional[types.FrameType] = None  # of a local variable
         self._globals: Optional[Dict[str, Any]] = None
-        scope = frame.f_locals if name in frame.f_locals else frame.f_globals
-        if name in scope and scope[name] is value:
+        scope = {} if not frame else frame.f_locals if name in frame.f_locals else frame.f_globals
+        if frame and name in scope and scope[name] is value:
             self._frame, self._globals = (None, scope) if scope is frame.f_globals else (frame, None)
         self.is_followed = self._frame is not None or self._globals is not None
 
@@ -107,6 +107,7 @@ class Kept:
 
     def __init__(self) -> None:
         self._variables: Dict[str, _Variable] = {}
+        self._found: Set[str] = set()  # the names that the program has not given
         self._named: Set[int] = set()  # the ids of the containers and arrays, as they were named
         self._loose: Dict[str, "weakref.ref[Values]"] = {}  # plain values that only their Values can change
 
@@ -117,12 +118,20 @@ class Kept:
             if hasattr(value, "batch_sampler"):
                 continue  # task.steps() knows the position of a DataLoader.
             self._variables[name] = variable = _Variable(name, value, frame)
+            self._found.discard(name)
             self._note_ids(value)
             self._loose.pop(name, None)
             is_immutable = isinstance(value, _PLAIN) or type(value).__module__.startswith("jax")
             if is_immutable and not variable.is_followed:
                 self._loose[name] = weakref.ref(values)
         return values
+
+    def add_found(self, name: str, value: Any) -> None:
+        """Keeps an object that the program has not named. It replaces one that was found by that name."""
+        while name in self._variables and name not in self._found:
+            name += "_"
+        self._found.add(name)
+        self._variables[name] = _Variable(name, value, None)
 
     def clear(self) -> None:
         """Forgets all values, before a trainer's next training."""
@@ -156,6 +165,11 @@ class Kept:
             has_objects = has_state_dict(first) or seeds.is_generator(first) or hasattr(first, "grad")
             found += [child for _, child in _children(value)] if has_objects else [value]
         return found
+
+    def walk(self) -> Iterator[Any]:
+        """The kept values, and the models and the like among their items."""
+        yield from self.named().values()
+        yield from self.objects()
 
     def dump(self, is_left: Callable[[Any], bool] = lambda _value: False) -> Tuple[Dict[str, Any], How]:
         """The state of each value, and how load() has to put it back.

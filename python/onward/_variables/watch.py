@@ -8,6 +8,7 @@ import copy
 import gc
 import itertools
 import operator
+import sys
 from types import FunctionType, MethodType
 from typing import Any, Callable, Container, Deque, Dict, Iterator, List, Mapping, Optional, Tuple
 
@@ -210,14 +211,17 @@ class Watch:
     """Notes all that `roots` reach. Notes of an `earlier` watch are used again where they still hold.
 
     A watch that is not `thorough` is cheap enough for each step. It leaves out modules that are no roots,
-    large arrays, and what lies within long containers or at the `closed` paths.
+    large arrays, and what lies within long containers or at the `closed` paths. A thorough one leaves out only
+    what lies within containers of over `most_items`. Unless `can_undo_large`, a watch copies only small
+    memory of the host.
     """
 
     def __init__(self, roots: Roots, sight: Sight, thorough: bool,
-                 earlier: Optional["Watch"] = None, closed: Container[Path] = ()) -> None:
+                 earlier: Optional["Watch"] = None, closed: Container[Path] = (),
+                 can_undo_large: bool = True, most_items: int = sys.maxsize) -> None:
         self.notes: Dict[int, Tuple[Path, Note]] = {}  # by the id of the object
         self.rest: Optional[Rest] = None  # changed() also reports the changes of this Rest.
-        self._sight, self._room_bytes = sight, COPIED_BYTES
+        self._sight, self._room_bytes, self._can_undo_large = sight, COPIED_BYTES, can_undo_large
         known, root_ids = earlier.notes if earlier else {}, set(map(id, roots.values()))
         queue: Deque[Tuple[Path, Any]] = collections.deque(roots.items())
         while queue:
@@ -232,8 +236,9 @@ class Watch:
             if note is None:
                 continue
             self.notes[id(value)] = path, note
-            if note.children and (thorough or path not in closed and (
-                    len(note.children) <= LONG or not isinstance(value, CONTAINERS))):
+            is_short = len(note.children) <= (most_items if thorough else LONG)
+            if note.children and (thorough or path not in closed) \
+                    and (is_short or not isinstance(value, CONTAINERS)):
                 queue.extend(((*path, key), each) for key, each in note.children)
 
     def _note(self, value: Any, kind: Kind, known: Optional[Tuple[Path, Note]]) -> Optional[Note]:
@@ -242,7 +247,8 @@ class Watch:
             if not (memory.has_storage(value) if kind is Kind.TENSOR else memory.is_watched(value)):
                 return None
             size = size_of(value)
-            copies = size <= max(self._room_bytes, _CHEAP_BYTES)
+            copies = size <= max(self._room_bytes, _CHEAP_BYTES) if self._can_undo_large else \
+                size <= _CHEAP_BYTES and not getattr(value, "is_cuda", False)
             self._room_bytes -= size * copies
         if known and known[1].can_undo() >= copies and not known[1].has_changed():
             return known[1]

@@ -14,7 +14,7 @@ from ..trainers import process, sharding
 from ..trainers.attributes import find_helpers, replaced
 from ..trainers.gathering import once_whole
 from ..trainers.session import Session, choose_ranks
-from ..trainers.variables import Variables
+from ..trainers.variables import TrainerVariables
 from . import fsdp, hooks, private, rank_loaders, refusals, writing
 from .fetching import Fetcher, Unread
 from .private import fabric, is_of_lightning, is_overridden, pl, rank_zero_only
@@ -170,7 +170,7 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
     def _begin_fit(self) -> None:
         session, loop, module = self._session, self._trainer.fit_loop, self.lightning_module
         progress, run = Progress(self._trainer, self._writing, self._steps), loop.run
-        session.task.step_loop.variables = Variables(progress.list_owners(), self._steps.effects.changes,
+        session.task.step_loop.variables = TrainerVariables(progress.list_owners(), self._steps.effects.changes,
                                                      self._list_kept, session.warn)
         epochs = session.begin_training(progress)
 

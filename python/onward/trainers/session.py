@@ -56,7 +56,7 @@ class Session:
         with process.mpi_shown():
             self.task = Task(ranks=ranks, **settings)  # type: ignore[arg-type]
         self.task.at_end = self._end_script
-        self.task.step_loop.catches_up = False
+        self.task.step_loop.catches_up, self.task.step_loop.has_trainer = False, True
         world.is_writer, world.share, world.write = writer.answer, self._share, self._write_alone
         writer.choose(writer.is_chosen or not process.directory())
         self.is_writer = writer.is_chosen

@@ -9,7 +9,7 @@ from transformers.trainer import TRAINER_STATE_NAME
 from ..trainers import attributes
 from ..trainers.changes import Changes
 from ..trainers.session import Session
-from ..trainers.variables import Variables
+from ..trainers.variables import TrainerVariables
 from . import private
 from .callbacks import is_reporter
 
@@ -57,7 +57,7 @@ class Progress:
         trainer, session = self._trainer, self._session
         self._changes.include(trainer.state, _OF_STATE)
         owners = {f"callback {number}": (each, ()) for number, each in enumerate(self._callbacks())}
-        variables = session.task.step_loop.variables = Variables(
+        variables = session.task.step_loop.variables = TrainerVariables(
             {"trainer": (trainer, private.own_attributes()), **owners}, self._changes, self._list_kept,
             session.warn)
         variables.add_data("training", trainer.train_dataset, trainer.data_collator)

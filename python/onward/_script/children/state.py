@@ -10,7 +10,7 @@ from ..._variables.baseline import Baseline
 from ..._variables.ownership import is_own_module
 from ..._variables.sight import undisturbed
 from .. import files
-from ..control_flow import ControlFlow
+from ..._variables.control_flow import ControlFlow
 from ..data import packing
 from ..state import is_of_onward
 

@@ -18,7 +18,7 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 from ..._variables.ownership import is_own_file
 from ..._variables.rules import Kind, kind_of
 from .. import guard, place
-from ..control_flow import ControlFlow
+from ..._variables.control_flow import ControlFlow
 
 _LOOK_S = 0.002
 _SERVICE_S = 3.0  # A daemon or a thread of the setup that is busy for longer is taken to be endless.

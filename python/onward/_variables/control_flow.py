@@ -8,9 +8,9 @@ import dis
 import functools
 import re
 import types
-from typing import Dict, Iterable, List, Optional, Set, Tuple
+from typing import Dict, FrozenSet, Iterable, List, Optional, Set, Tuple
 
-from .._variables.functions import global_names
+from .functions import global_names
 
 _JUMPS = frozenset((*dis.hasjrel, *dis.hasjabs))
 _NEVER_FALLS_THROUGH = re.compile(r"RETURN_(VALUE|CONST)|RAISE_VARARGS|RERAISE"
@@ -113,10 +113,18 @@ class ControlFlow:
 
 
 @functools.lru_cache(256)
+def _find_needed(code: types.CodeType, f_lasti: int) -> Optional[FrozenSet[str]]:
+    """Returns the variables that some code may still read. None: that may be any."""
+    if not global_names(code).isdisjoint(_PEEKING):
+        return None
+    inner = (global_names(each) for each in code.co_consts if isinstance(each, types.CodeType))
+    return frozenset(ControlFlow(code).list_live(f_lasti)).union(
+        code.co_cellvars, *(inner if code.co_name == "<module>" else ()))
+
+
 def is_dead(code: types.CodeType, f_lasti: int, variable: str) -> bool:
     """Whether a running function or module will assign its variable before anything reads it."""
-    is_local = variable in code.co_varnames and variable not in code.co_cellvars
-    is_of_module = code.co_name == "<module>" and not any(
-        variable in global_names(each) for each in code.co_consts if isinstance(each, types.CodeType))
-    return (is_local or is_of_module) and global_names(code).isdisjoint(_PEEKING) \
-        and variable not in ControlFlow(code).list_live(f_lasti)
+    if code.co_name != "<module>" and variable not in code.co_varnames:
+        return False
+    needed = _find_needed(code, f_lasti)
+    return needed is not None and variable not in needed
