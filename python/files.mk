@@ -120,6 +120,7 @@ python_files = \
 	python/onward/_state/tail.py \
 	python/onward/_steps/__init__.py \
 	python/onward/_steps/audit.py \
+	python/onward/_steps/ending.py \
 	python/onward/_steps/loop.py \
 	python/onward/_steps/loop_variables.py \
 	python/onward/_steps/notes.py \
@@ -155,6 +156,7 @@ python_files = \
 	python/onward/_torch/memory.py \
 	python/onward/_torch/model.py \
 	python/onward/_torch/nccl.py \
+	python/onward/_torch/rates.py \
 	python/onward/_torch/rnn_dropout.py \
 	python/onward/_torch/store.py \
 	python/onward/_torch/sum_plan.py \

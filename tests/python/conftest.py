@@ -43,7 +43,7 @@ class Scripted(Alone):
         super().__init__()
         self.losses, self.arrival, self.is_stored, self.missed = set(losses), arrival, is_stored, missed
         self.totals, self.states, self.metrics, self.warnings = totals or {}, {}, {}, []
-        self.sums, self.is_in_vain = 0, False
+        self.sums, self.is_in_vain, self.is_finished = 0, False, False
         self.messages, self.sent, self.directory = list(messages), [], directory
 
     def run_directory(self, handle):
@@ -68,6 +68,7 @@ class Scripted(Alone):
         step, content = self.arrival
         self._step = step - 1
         self._give_role(role)
+        role.step = step
         return library.STEP, library.Arrival(memoryview(bytearray(content)), self.is_stored)
 
     def next(self, handle, role):
@@ -75,7 +76,12 @@ class Scripted(Alone):
         if saved:
             self.states[self._step + 1] = (self._step + 1, ctypes.string_at(saved.address, saved.size))
             self.metrics[self._step + 1] = saved.metrics
-        return super().next(handle, role)
+        return library.DONE if self.is_finished else super().next(handle, role)
+
+    def finish(self, _handle):
+        self.is_finished = True
+
+    close = Alone._succeed
 
     def sum_add(self, handle, part, address):
         return library.OK if self.is_in_vain else super().sum_add(handle, part, address)
@@ -111,6 +117,20 @@ def start(monkeypatch, request):
         task = onward.Task(steps, parts, pickled=pickled)
         task.script = scripted
         return task
+    return make
+
+
+@pytest.fixture
+def reopen(start, tmp_path):
+    """reopen(task) completes a task, and starts it again as a person would. With `step` it was stopped."""
+    def make(task, step=None, steps=None):
+        if step is None:
+            task.step_loop.finish()
+        run = tmp_path / f"run of {id(task)}"
+        (run / "first-versions" / "begun").mkdir(parents=True, exist_ok=True)
+        (run / "reopened.json").touch()
+        return start(arrival=task.script.states[step or max(task.script.states)], is_stored=True,
+                     directory=run, steps=steps)
     return make
 
 

@@ -138,6 +138,17 @@ def test_accumulation_early_stopping_and_validation_within_an_epoch(same):
     assert result["steps"] == 6
 
 
+@pytest.mark.parametrize("stop, short, long", [
+    (2, {"max_epochs": 2}, {"max_epochs": 3}), (None, {"max_epochs": 1}, {"max_epochs": 2}),
+    (None, {"max_steps": 4}, {"max_steps": 7}), (None, {"max_steps": 3}, {"max_steps": 5})])
+def test_a_stopped_or_complete_task_trains_longer(start, reopen, stop, short, long):
+    start()
+    expected, first = fit(OnwardStrategy(), Classifier, **long), start()
+    fit(OnwardStrategy(), Classifier, **short)
+    reopen(first, stop)
+    assert fit(OnwardStrategy(), Classifier, **long) == expected
+
+
 def test_mixed_precision(same):
     same(Simple, precision="bf16-mixed", tolerance=0.01, data=lambda: loaders()[:1])
 

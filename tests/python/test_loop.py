@@ -316,3 +316,68 @@ def test_map_gives_all_results_and_leaves_the_generators(alike):
     assert [each[:2] for each in results[1:]] == [[[i * i for i in range(n)], n] for n in (0, 3, 9)]
     torch.manual_seed(0)
     assert drawn == torch.rand(()).item()
+
+
+def train_on(task, epochs, lines, rate=0.1, afterwards=lambda _model: None):
+    """Has a large tensor, and code behind its loop that changes small values, the mode and the generator."""
+    torch.manual_seed(0)
+    loader = torch.utils.data.DataLoader(torch.randn(12, 600), batch_size=4, shuffle=True)
+    model = nn.Sequential(nn.Linear(600, 500), nn.Dropout(0.5))
+    optimizer = torch.optim.SGD(model.parameters(), lr=rate, momentum=0.5)
+    schedule, count, losses = torch.optim.lr_scheduler.StepLR(optimizer, 2, 0.5), 0, []
+    task.keep(model=model, count=count)
+    for epoch in task.epochs(epochs):
+        task.once(lambda: lines.append(f"begin {epoch}"))
+        for batch in task.steps(loader):
+            for x in task.split(batch):
+                model(x).square().mean().backward()
+            optimizer.step()
+            optimizer.zero_grad()
+            schedule.step()
+            count += 1
+        losses.append(model[0].bias.sum().item())
+        task.once(lambda: lines.append(f"end {epoch}"))
+    model.eval()
+    count += 100 + torch.rand(()).item()
+    afterwards(model)
+    return count, losses[-1], optimizer.param_groups[0]["lr"]
+
+
+@pytest.mark.parametrize("epochs, steps", [((2, 3), (None, None)), ((2, 2), (None, None)), ((9, 9), (4, 8)),
+                                           ((9, 9), (3, 5)), ((9, 9), (4, 4))])
+def test_a_complete_task_trains_on(start, reopen, monkeypatch, epochs, steps):
+    monkeypatch.setitem(onward._variables.choices.ignored, id(lines := []), lines)
+    expected = train_on(start(steps=steps[1]), epochs[1], lines)
+    expected_lines, lines[:] = list(lines), []
+    train_on(first := start(steps=steps[0]), epochs[0], lines)
+    assert train_on(reopen(first, steps=steps[1]), epochs[1], lines) == expected
+    assert lines == expected_lines or steps[0] == 4  # The limit has cut an epoch in two, which ends twice.
+
+
+def test_a_task_that_cannot_train_on_refuses(start, reopen):
+    train_on(first := start(), 1, [], afterwards=lambda model: model[0].weight.data.mul_(2))
+    with pytest.raises(ValueError, match="behind its loop has changed model/0.weight; expected `onward res"):
+        train_on(reopen(first), 2, [])
+    for _ in (second := start()).steps(range(3)):
+        break
+    with pytest.raises(ValueError, match="cannot train on, since its training has not ended by a number"):
+        list(reopen(second).steps(range(3)))
+
+
+def test_more_epochs_for_a_loop_that_has_ended_are_refused(start):
+    def program(task, first_epochs):
+        for count in first_epochs, 2:
+            for _ in task.epochs(count):
+                list(task.steps(range(2)))
+
+    program(first := start(), 1)
+    with pytest.raises(ValueError, match="has ended this loop at 1"):
+        program(start(arrival=first.script.states[3], is_stored=True), 2)
+
+
+def test_only_a_persons_resume_takes_a_new_rate(start, reopen):
+    train_on(first := start(), 2, [])
+    assert train_on(edited := reopen(first, 3), 2, [], rate=0.4)[2] == pytest.approx(0.4 / 8)
+    assert edited.script.warnings == [
+        "the learning rate 0.1 has been edited to 0.4, so the task goes on with the rate 0.2"]
+    assert train_on(start(arrival=first.script.states[3], is_stored=True), 2, [], rate=0.4)[2] == 0.1 / 8

@@ -105,6 +105,31 @@ def test_a_checkpoint_of_the_trainer_is_resumed(same, tmp_path):
     assert same(resume=str(tmp_path / "first" / "checkpoint-3"))["steps"] == 10
 
 
+@pytest.mark.parametrize("stop, short, long", [
+    (3, {"num_train_epochs": 2}, {"num_train_epochs": 3}),
+    (None, {"num_train_epochs": 1}, {"num_train_epochs": 2}),
+    (None, {"max_steps": 4}, {"max_steps": 7}), (None, {"max_steps": 4}, {"max_steps": 4})])
+def test_a_stopped_or_complete_task_trains_longer(start, reopen, tmp_path, stop, short, long):
+    def run(**options):
+        result = train(shared.Trainer, tmp_path, lr_scheduler_type="constant", eval_strategy="epoch",
+                       **options)
+        return {key: each for key, each in result.items() if "train_loss" not in key}
+
+    start()
+    expected, first = run(**long), start()
+    run(**short)
+    reopen(first, stop)
+    assert run(**long) == expected
+
+
+def test_a_resume_takes_a_new_rate(start, reopen, tmp_path):
+    first = start()
+    train(shared.Trainer, tmp_path)
+    reopen(first, 3)
+    result = train(shared.Trainer, tmp_path, learning_rate=0.03)
+    assert result[2, "learning_rate"] == pytest.approx(0.03 * 5 / 8)
+
+
 def test_a_loss_that_is_a_mean_over_masked_tokens(same):
     same(make=lambda: bert(tf.BertForMaskedLM), gradient_accumulation_steps=2)
 

@@ -11,6 +11,14 @@ from typing import Any, Callable
 _library: Any = ctypes.CDLL(None)  # The launcher may have preloaded it.
 
 
+def find_edition(run: str) -> int:
+    """Returns a number that differs after each start that a person has begun, and that may have edits."""
+    try:
+        return os.lstat(os.path.join(run, "first-versions", "begun")).st_mtime_ns
+    except OSError:
+        return 0
+
+
 class ReadingCode:
     def __enter__(self) -> None:
         _library.onward_files_read_code(1)

@@ -1,6 +1,5 @@
 """Lets a person's edit take effect where the saved state would overrule it (doc/users/reference/edits.md)."""
 import contextlib
-import gc
 import os
 import weakref
 import zlib
@@ -8,34 +7,10 @@ from typing import Any, Dict, List, Optional
 
 import torch
 
+from .._torch.rates import list_groups, take_edits
 from . import files, guard
 
 _MOST_OPTIMIZERS, _MOST_FILES, _MOST_FILE_BYTES = 64, 64, 1 << 20
-
-
-def _list_groups(optimizer: Any) -> List[Dict[str, Any]]:
-    return list(getattr(optimizer, "param_groups", None) or ())
-
-
-def _list_schedules(optimizer: Any) -> List[Any]:
-    kinds = (torch.optim.lr_scheduler.LRScheduler, torch.optim.lr_scheduler.ReduceLROnPlateau)
-    return [each for each in gc.get_objects()
-            if issubclass(type(each), kinds) and vars(each).get("optimizer") is optimizer]
-
-
-def _rebase(optimizer: Any, index: int, old: float, new: float) -> None:
-    """Most schedules multiply the last rate. A cosine multiplies its distance from the floor."""
-    group, schedules = _list_groups(optimizer)[index], _list_schedules(optimizer)
-    floor = max((vars(each).get("eta_min", 0) for each in schedules if each.last_epoch > 0), default=0)
-    if group["lr"] != new and old != floor:  # A rate that the training has not changed is new already.
-        group["lr"] = new if group["lr"] == old else \
-            floor + (group["lr"] - floor) * (new - floor) / (old - floor)
-    if group.get("initial_lr") == old:
-        group["initial_lr"] = new
-    for named in map(vars, schedules):
-        for name, rate in (("base_lrs", new), ("_last_lr", group["lr"])):
-            if index < len(named.get(name, ())):
-                named[name][index] = rate
 
 
 class Rates:
@@ -54,7 +29,7 @@ class Rates:
 
     def _add_group(self, plain: Any, optimizer: Any, *arguments: Any, **options: Any) -> None:
         plain(optimizer, *arguments, **options)
-        self._given.setdefault(optimizer, []).extend(each.get("lr") for each in _list_groups(optimizer)[-1:])
+        self._given.setdefault(optimizer, []).extend(each.get("lr") for each in list_groups(optimizer)[-1:])
 
     def note_update(self, optimizer: Any) -> None:
         given = self._given.pop(optimizer, None)
@@ -62,7 +37,7 @@ class Rates:
             return
         step = f"{self._count_steps()}/"
         key = step + str(sum(each.startswith(step) for each in self.saved))
-        bases = [group.get("initial_lr", rate) for group, rate in zip(_list_groups(optimizer), given)]
+        bases = [group.get("initial_lr", rate) for group, rate in zip(list_groups(optimizer), given)]
         self.saved[key] = [each if isinstance(each, (int, float)) else None for each in bases]
         self._updated[key] = weakref.ref(optimizer)
         for old in [each for each, weak in self._updated.items() if weak() is None][:-_MOST_OPTIMIZERS]:
@@ -73,12 +48,7 @@ class Rates:
         texts = []
         for key, olds in saved.items():
             optimizer = self._updated[key]() if key in self._updated else None
-            news = self.saved[key][:len(_list_groups(optimizer))] if optimizer else []
-            for index, (old, new) in enumerate(zip(olds, news)):
-                if old and new is not None and old != new:
-                    _rebase(optimizer, index, old, new)
-                    texts.append(f"the learning rate {old:.6g} has been edited to {new:.6g}, so the task "
-                                 f"goes on with the rate {_list_groups(optimizer)[index]['lr']:.6g}")
+            texts += take_edits(optimizer, olds, self.saved[key]) if optimizer else []
         return texts
 
 

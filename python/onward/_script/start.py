@@ -10,7 +10,7 @@ import types
 import zlib
 from typing import Any, List, NoReturn, Set
 
-from .._runtime import stack_dump, tested
+from .._runtime import first_versions, stack_dump, tested
 from .._variables import children, choices
 from . import files, guard, member, notes, place, preload, rewriting
 from .chance import Chance
@@ -76,8 +76,7 @@ class Start:
     def _hook_script(self, record: Any) -> None:
         run, facts = self.run, self.member.facts
         os.makedirs(os.path.join(run, "script"), 0o700, exist_ok=True)
-        with contextlib.suppress(OSError):
-            self.edition = os.lstat(os.path.join(run, "first-versions", "begun")).st_mtime_ns
+        self.edition = first_versions.find_edition(run)
         rewriting.learned.update(rewriting.read_learned(run), (self.manifest or {}).get("learned", ()))
         if self.manifest:
             rewriting.note_saved(self.manifest["place"])

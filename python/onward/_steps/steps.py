@@ -3,6 +3,7 @@
 The state is asked for between two steps: after a batch was fetched, and before the program gets it. A
 newcomer runs the program from its top. Its loops skip to that batch, and once() skips the work on the way.
 """
+import contextlib
 import dataclasses
 import gc
 import os
@@ -12,17 +13,18 @@ import weakref
 from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple, Union
 
 from .._data import sources
-from .._runtime import runtime
+from .._runtime import first_versions, runtime
 from .._runtime.doubts import Doubts
 from .._runtime.member import Member
 from .._values import packing, seeds, tree
 from .._variables.kept import Kept
-from . import results
+from . import ending, results
 from .loop import Loop
 from .rollback import Rollback
 from .step_start import StepStart
 
 _MOST_WAITING = 8
+_LEFT_EARLY = "its training has not ended by a number of epochs or steps that onward knows"
 _CHECKED_STEPS = (1, 2, 4, 8)  # Before these, onward looks for changes that it cannot follow.
 _CHANGES = " changes"  # ends the key of what a once() before the first loop has changed
 
@@ -42,6 +44,7 @@ class Position:
     cut: List[int] = dataclasses.field(default_factory=list)  # of sharded state: host failures, then hosts
     sums_bfloat16: bool = False  # A task of onward 0.4 keeps its bits, and so sums in float32.
     finds_state: bool = False  # A task of an earlier release has only what task.keep() names.
+    epoch_stops: Dict[str, int] = dataclasses.field(default_factory=dict)  # of the loops that have run out
 
 
 class _Arrival(NamedTuple):
@@ -62,6 +65,11 @@ class Steps:
         self._arrival: Optional[_Arrival] = None  # until this newcomer has reached `_goal`
         self._goal = Position()
         self._onces = 0  # since a loop began or ended
+        self._ending: Union[ending.Ending, str] = "it has no steps"  # or why the task could not train on
+        self._edition = first_versions.find_edition(self._runtime.directory) \
+            if self._runtime.asks_for_state else 0
+        self._rates: Any = None  # a rates.BaseRates
+        self._has_ended_pass = False  # The last step of the limit was the last one of its pass.
         self._has_begun = self._has_warned = self._has_threads = False
         limit = os.environ.get("ONWARD_STEPS") if self._runtime.is_launched else None
         self._limit = int(limit) if limit else member.step_count
@@ -97,8 +105,25 @@ class Steps:
     def _expect(self, arrival: runtime.Arrival) -> None:
         if arrival.content is not None:
             packed = packing.Packed.of(arrival.content)
+            if packed.tree["mark"] is None:
+                self._reopen(packed)
             self._arrival = _Arrival(packed, arrival.is_stored)
             self._goal = Position(**packed.unpack(packed.tree["position"], False))
+
+    def _reopen(self, packed: packing.Packed) -> None:
+        """The program had run to its end. It runs again, from its last loop's end, only if a person asks."""
+        is_asked = packed.tree.get("edition") != self._edition
+        obstacle = ending.go_back(packed) if is_asked else ""
+        if is_asked and not obstacle:
+            return
+        if is_asked and any(os.path.exists(os.path.join(self._runtime.directory, name))
+                            for name in ("complete.json", "reopened.json")):
+            raise ValueError(f"the complete task cannot train on, since {obstacle}; expected `onward resume "
+                             "--from STEP' with an earlier checkpoint, or a new task")
+        self._runtime.finish()
+        while self._runtime.go_forward() > 0:
+            pass
+        self._runtime.leave()
 
     def prepare_join(self, objects: List[Any]) -> None:
         """Looks at the frozen weights of objects that will be kept, while no other worker waits."""
@@ -232,20 +257,53 @@ class Steps:
     def _is_before_loops(self) -> bool:
         return not self.position.step_loops and not self.position.epoch_loops
 
-    def _state(self, is_for_undoing: bool = False) -> Dict[str, Any]:
+    def _state(self, is_for_undoing: bool = False, is_ending: bool = False) -> Dict[str, Any]:
         model = self.model()
         values, how = self.kept.dump()
-        return {"configs": self._configs(), "shards": self.sharded and self.sharded.describe(),
-                "values": values, "how": how, "position": dataclasses.asdict(self.position),
-                "torch": model and model.dump(), "mark": self.source and self.source.mark(),
-                "generators": seeds.snapshot(), **self._describe_pass(),
-                "variables": self.variables and (self.variables.save_for_undoing() if is_for_undoing
-                                                 else self.variables.save())}
+        state = {"configs": self._configs(), "shards": self.sharded and self.sharded.describe(),
+                 "values": values, "how": how, "position": dataclasses.asdict(self.position),
+                 "torch": model and model.dump(), "generators": seeds.snapshot(), **self._describe_pass(),
+                 "mark": self.source and (self.source.place() if is_ending else self.source.mark()),
+                 "variables": self.variables and (self.variables.save_for_undoing() if is_for_undoing
+                                                  else self.variables.save())}
+        if not self.source and not is_ending:
+            state["ending"] = ending.refuse(self._ending) if isinstance(self._ending, str) else \
+                self._ending.describe(state)
+        return state
+
+    def note_ending(self, obstacle: str = "") -> None:
+        """Is called at the end of a step or of an epoch that may be the task's last. See ending.py."""
+        self._ending = obstacle or ("its state is sharded" if self.sharded else "")
+        if self._ending or self._arrival or not self._runtime.asks_for_state:
+            return
+        self._runtime.busy()
+        try:
+            self._ending = ending.Ending({**self._state(is_ending=True), "is_done": True})
+        except Exception as error:  # The training itself has succeeded.
+            self._ending = f"the state at its loop's end was not kept ({error!r:.100})"
+
+    def note_rates(self, optimizers: Optional[List[Any]] = None) -> Any:
+        """Is called before a state is loaded into the optimizers. By default those are the kept ones."""
+        if "torch" not in sys.modules:
+            return None
+        from .._torch.rates import BaseRates
+        self._rates = self._rates or BaseRates()
+        return self._rates.note(optimizers or self._list_optimizers())
+
+    def _list_optimizers(self) -> List[Any]:
+        return [each for each in self.kept.objects() if hasattr(each, "param_groups")]
+
+    def _load_rates(self) -> None:
+        if self._rates and (saved := self._unpack("rates")):
+            for text in self._rates.load(self._list_optimizers(), saved,
+                                         self._unpack("edition") != self._edition):
+                if self._runtime.role.rank == 0:
+                    self.doubts.warn(text)
 
     def _describe_pass(self) -> Dict[str, Any]:
         found = {"streams": self._streams, "at_pass": self.at_pass, "at_epoch": self._at_epoch,
-                 "unjudged": self.rollback.unjudged}
-        return {name: each for name, each in found.items() if each}
+                 "unjudged": self.rollback.unjudged, "rates": self.note_rates()}
+        return {"edition": self._edition, **{name: each for name, each in found.items() if each}}
 
     def _configs(self) -> Dict[str, str]:
         """For `onward ckpt export'."""
@@ -361,6 +419,8 @@ class Steps:
         self._load_variables()
         self.kept.load(self._unpack("values", loader, not is_whole), self._unpack("how"), is_whole)
         seeds.restore(self._unpack("generators"))
+        if is_whole:
+            self._load_rates()
         if loader and is_whole:
             loader.end()
         if is_whole and self.sharded and self._goal.cut and self.sharded.describe() != self._unpack("shards"):
@@ -377,26 +437,25 @@ class Steps:
 
     # ---- the loops -------------------------------------------------------------------------------
     def _is_over(self) -> bool:
-        begun = self._member.step + 1 if self._has_begun else 0
+        begun = self._member.step + 1 if self._has_begun else 0 if self._arrival else self._member.step
         return self._limit is not None and begun >= self._limit
 
     def epochs(self, numbers: range) -> Iterator[int]:
         """See Task.epochs()."""
         self.join()
         self._find_state()
+        self.note_rates()
         position, number = self.position, len(self.position.epoch_loops)
         entry: List[Any] = [None, position.step_loops]
         position.epoch_loops.append(entry)
+        stop = numbers.stop
         if self._arrival and number < len(self._goal.epoch_loops):
-            epoch, position.step_loops = self._goal.epoch_loops[number]
-            if epoch is not None and epoch not in numbers:
-                raise ValueError(f"epochs: the task is in epoch {epoch}; expected one of {numbers}")
-            numbers = range(0) if epoch is None else numbers[numbers.index(epoch):]
-            if numbers:
-                self._load(is_whole=False)
+            numbers = self._skip_epochs(numbers, number)
         try:
             for epoch in numbers:
                 if self._is_over():
+                    if self._has_ended_pass:
+                        self.note_ending()
                     return
                 entry[:], self._onces = (epoch, position.step_loops), 0
                 position.results = {key: each for key, each in position.results.items()
@@ -404,8 +463,30 @@ class Steps:
                 self._is_last_epoch = epoch == numbers[-1]
                 self._begin_epoch()
                 yield epoch
+            if entry[0] is not None and (self._has_ended_pass or not self._is_over()):
+                self.note_ending()
+            if not self._is_over():
+                position.epoch_stops[str(number)] = stop
         finally:
             entry[:], self._onces = (None, position.step_loops), 0
+
+    def _skip_epochs(self, numbers: range, number: int) -> range:
+        """Returns the epochs that are left for a newcomer in the loop of that number."""
+        epoch, self.position.step_loops = self._goal.epoch_loops[number]
+        if epoch is None:
+            if (stop := self._goal.epoch_stops.get(str(number), numbers.stop)) != numbers.stop:
+                raise ValueError(f"epochs: the task has ended this loop at {stop}, and is in a later one; "
+                                 f"expected {stop} in place of {numbers.stop}, or a new task")
+            return range(0)
+        if epoch not in numbers:
+            raise ValueError(f"epochs: the task is in epoch {epoch}; expected one of {numbers}")
+        if self._unpack("mark"):
+            self._load(is_whole=False)
+            return numbers[numbers.index(epoch):]
+        self.position.seed, self.position.step_loops = self._goal.seed, self._goal.step_loops
+        self.position.epoch_loops[number][0] = epoch
+        self._arrive()  # A complete task trains on, behind the end of that epoch.
+        return numbers[numbers.index(epoch) + 1:]
 
     def _begin_epoch(self) -> None:
         """A newcomer runs the code before the epoch's first batch with the variables that the others had."""
@@ -444,10 +525,12 @@ class Steps:
         self.join()
         self.kept.check()
         self._find_state()
+        self.note_rates()
         self._adopt_shards()
         self.position.step_loops += 1
         self._onces, mark = 0, None
-        if self._is_over() or self._arrival and self.position.step_loops < self._goal.step_loops:
+        if self._is_over() or self._arrival and self._is_behind_goal():
+            self._has_ended_pass = False
             return
         _use_gpu_of(self.model())
         if self._arrival:
@@ -464,8 +547,10 @@ class Steps:
         self._runtime.may_detour = lambda: self._may_detour(data)
         try:
             for batch in self._fetch(source, mark):
-                if self._arrival:
-                    self._arrive()
+                if self._arrival and self._arrive():
+                    if self._is_over():
+                        break
+                    continue
                 if self.source is not source and (model := self.model()):
                     self._tensor_saver().begin_loop(model)
                 self.source, self.index = source, source.index
@@ -477,12 +562,14 @@ class Steps:
                 pack = self._pack_for_undoing if self._can_begin_again(data) else None
                 self.rollback.begin_step(self.index, self._is_over(), pack)
                 self._note_start(source, has_batch=True)
+                self._ending = _LEFT_EARLY
                 self._member.enter_step()
                 yield batch
                 self.forget_start()
                 if self.source is not source:
                     raise RuntimeError("steps: another loop over task.steps() ran within this one; expected "
                                        "one at a time, as in task.steps(zip(first, second))")
+                self._end_step(data)
                 if self._is_over() or self._runtime.is_behind or self.rollback.is_pending:
                     break
         finally:
@@ -494,6 +581,22 @@ class Steps:
                 self._runtime.busy()
         if self._runtime.is_behind or self.rollback.is_pending:
             yield from self._catch_up(data)
+
+    def _is_behind_goal(self) -> bool:
+        """A goal without a mark lies behind its loop over steps."""
+        return self.position.step_loops < self._goal.step_loops + (not self._unpack("mark"))
+
+    def _end_step(self, data: Any) -> None:
+        """The step may be the last by the limit, or as the last one of a program's only loop."""
+        if self.has_trainer or self._runtime.is_behind or self.rollback.is_pending \
+                or not (self._is_over() or self.position.step_loops == 1 and not self.position.epoch_loops):
+            return
+        is_last = False
+        with contextlib.suppress(TypeError, NotImplementedError):
+            is_last = self.index + 1 == len(data)
+        if is_last or self._is_over():
+            self._has_ended_pass = is_last and self._is_over()
+            self.note_ending()
 
     def _begin_pass(self, source: sources.Source) -> None:
         """A newcomer opens the data with the variables that the others had when they did."""
@@ -549,17 +652,21 @@ class Steps:
         self._has_begun = False
         yield from self.batches(data)
 
-    def _arrive(self) -> None:
+    def _arrive(self) -> bool:
+        """Returns whether the state is from the end of its step, so that the batch is done."""
         assert self._arrival
+        is_done = bool(self._unpack("is_done"))
         self._runtime.busy()
         self._load(is_whole=True)
         self.lacks_tensors = any("apart" in each for each in self._arrival.packed.places)
         position, goal = self.position, self._goal
         position.results, position.summed, position.is_finite = goal.results, goal.summed, goal.is_finite
         position.parcel_bytes, position.sums_bfloat16 = goal.parcel_bytes, goal.sums_bfloat16
+        position.epoch_stops = goal.epoch_stops
         self.rollback.unjudged = self._unpack("unjudged") or []
         self._member.step_metrics.pending.clear()
         self._arrival, self._runtime.is_joining = None, self.lacks_tensors
+        return is_done
 
     def warn_of_counter(self, loop: Loop) -> None:
         """Warns once if enumerate() counts the steps."""

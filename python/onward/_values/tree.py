@@ -130,6 +130,12 @@ def dump(value: Any) -> bytes:
     return json.dumps(value, separators=(",", ":")).encode()
 
 
+def renumber(text: str, numbers: List[int]) -> Any:
+    """Reads the JSON of a result of `plain`, and gives each tensor its number from the list."""
+    return json.loads(text, object_hook=lambda each: _mark("tensor", numbers[each[_VALUE]])
+                      if each.get(_KIND) == "tensor" else each)
+
+
 def _wrap(module: str, name: str, inner: Dict[str, Any], rest: List[Any]) -> Any:
     """A subclass of tensor from the tensors within it. A program that has not imported it gets those."""
     kind: Any = getattr(sys.modules.get(module), "__dict__", {}).get(name)

@@ -24,6 +24,12 @@ from .steps import SharedSteps
 TorchCheckpointIO = pl.plugins.TorchCheckpointIO
 
 
+def _is_at_limit(trainer: pl.Trainer) -> bool:
+    """Whether the running epoch is the last by max_epochs or max_steps."""
+    return bool(trainer.current_epoch + 1 == trainer.max_epochs
+                or 0 <= trainer.max_steps <= trainer.global_step)
+
+
 def _is_called_by_lightning() -> bool:
     return is_of_lightning(sys._getframe(2).f_globals["__name__"])
 
@@ -235,6 +241,10 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
         fetcher = Fetcher(own_fetcher, trainer.fit_loop.epoch_loop.batch_progress, task, self._begin_step)
         with contextlib.closing(fetcher):
             run(fetcher)
+            if self._session.is_arriving:  # A complete training goes on behind the end of this epoch.
+                next(fetcher, None)
+            elif task.step_loop.source and _is_at_limit(trainer):
+                task.step_loop.note_ending()
         trainer.should_stop |= next(epochs, None) is None
 
     def _begin_step(self, batch: Any) -> Any:
@@ -340,6 +350,7 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
 
     def load_optimizer_state_dict(self, checkpoint: Mapping[str, Any]) -> None:
         task = self._session.task
+        task.step_loop.note_rates(list(self.optimizers))
         if not self._session.has_shards:
             return super().load_optimizer_state_dict(checkpoint)  # type: ignore[no-any-return]
         if not self._shards:

@@ -14,6 +14,7 @@ from . import private
 from .callbacks import is_reporter
 
 _OF_PROCESS = ("is_world_process_zero", "is_local_process_zero")
+_LIMITS = ("max_steps", "num_train_epochs")
 _OF_STATE = frozenset(each.name for each in dataclasses.fields(transformers.TrainerState))
 
 
@@ -25,6 +26,7 @@ class Place:
     step: int = 0  # in the epoch
     skipped: int = 0  # steps of the epoch that a checkpoint of the user's had done
     steps_per_epoch: int = 1
+    planned: Any = None  # the values of _LIMITS that the script has asked for
     running_loss: Any = 0.0  # since the last line of the log; mostly a tensor, which costs no wait for a GPU
 
 
@@ -37,6 +39,7 @@ class Progress:
         self.place, self._changes = Place(), changes
         self.carried_loss = 0.0  # the running loss, which a newcomer has yet to give to its loop
         self._steps: Any = None
+        self._has_ended = False
         self._epoch_iterator: Any = None
         self._epochs: Any = session.begin_training(self)
         self.is_finished = self._epochs is None  # by the other workers
@@ -56,6 +59,8 @@ class Progress:
         """Is called when the Trainer has made all its objects, and before its callbacks begin."""
         trainer, session = self._trainer, self._session
         self._changes.include(trainer.state, _OF_STATE)
+        self.place.planned = None if self.is_finished else {
+            name: getattr(trainer.state, name) for name in _LIMITS}
         owners = {f"callback {number}": (each, ()) for number, each in enumerate(self._callbacks())}
         variables = session.task.step_loop.variables = TrainerVariables(
             {"trainer": (trainer, private.own_attributes()), **owners}, self._changes, self._list_kept,
@@ -73,10 +78,14 @@ class Progress:
 
     def load_state_dict(self, state: Dict[str, Any]) -> None:
         trainer = self._trainer
-        self.place = Place(**state["place"])
+        planned, self.place = self.place.planned, Place(**state["place"])
         self.carried_loss = float(self.place.running_loss)
         vars(trainer.control).update(state["control"])
         vars(trainer.state).update(state["state"])
+        if planned:  # The script may ask for more now. A limit that a callback has set stays.
+            vars(trainer.state).update({name: planned[name] for name in _LIMITS if not self.place.planned
+                                        or self.place.planned[name] == state["state"][name]})
+            self.place.planned = planned
         vars(trainer).update(state["counters"])
         for callback, each in zip(self._callbacks(), state.get("callbacks", ())):  # as of onward 0.4
             attributes.load(callback, each)
@@ -89,7 +98,7 @@ class Progress:
         place = self.place
         state = transformers.TrainerState(**{name: value for name, value in vars(self._trainer.state).items()
                                              if name in _OF_STATE})
-        state.global_step = place.epoch * place.steps_per_epoch + place.step
+        state.global_step = place.epoch * place.steps_per_epoch + min(place.step, place.steps_per_epoch - 1)
         state.save_to_json(os.path.join(folder, TRAINER_STATE_NAME))
 
     def _begin_epoch(self) -> None:
@@ -110,11 +119,24 @@ class Progress:
         if epoch_iterator is not self._epoch_iterator:
             self._epoch_iterator = epoch_iterator
             self._begin_epoch()
+        state, is_arriving = self._trainer.state, self._session.is_arriving
         batch = next(self._steps, None)
+        if is_arriving:  # The state may be that of a complete training.
+            is_over = self._trainer.control.should_training_stop = state.global_step >= state.max_steps
+            batch = None if is_over else batch
         self._session.follow_lineup()
         self.place.step += 1
         self._session.task.step_loop.rollback.is_last_step |= self._may_be_last_step()
         return batch
+
+    def end_step(self) -> None:
+        """Is called when the Trainer has logged, evaluated and saved, after each step and each epoch."""
+        state, steps = self._trainer.state, self._session.task.step_loop
+        if self._has_ended or not steps.source or not self._trainer.control.should_training_stop:
+            return
+        self._has_ended = True
+        steps.note_ending("a callback has stopped its training" if state.global_step < state.max_steps else
+                          "its epochs have only one step" if self.place.steps_per_epoch == 1 else "")
 
     def _may_be_last_step(self) -> bool:
         state, place = self._trainer.state, self.place

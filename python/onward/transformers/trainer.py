@@ -167,9 +167,10 @@ class _Shared(private.Trainer):
 
     def _load_optimizer_and_scheduler(self, checkpoint: Optional[str]) -> None:
         with contextlib.ExitStack() as stack:
+            task, optimizer = self._session.task, getattr(self.optimizer, "optimizer", self.optimizer)
+            task.step_loop.note_rates([optimizer])
             if self._session.has_shards:
                 from torch.utils.serialization import config
-                task, optimizer = self._session.task, getattr(self.optimizer, "optimizer", self.optimizer)
                 if not self.args.fsdp:
                     sharding.cut(task, self.model)
                 stack.enter_context(sharding.load_in_shards(task, optimizer))
@@ -208,8 +209,12 @@ class _Shared(private.Trainer):
         return loss + carried + torch.tensor(total, dtype=loss.dtype)
 
     def _maybe_log_save_evaluate(self, tr_loss: torch.Tensor, *arguments: Any, **options: Any) -> None:
+        if carried := self._progress.carried_loss:  # A complete training goes on at the end of its epoch.
+            self._progress.carried_loss = 0.0
+            tr_loss += carried
         super()._maybe_log_save_evaluate(tr_loss, *arguments, **options)
         self._progress.place.running_loss = tr_loss.clone()
+        self._progress.end_step()
 
     # ---- validation ------------------------------------------------------------------------------
     evaluate, predict = _on_all("evaluate"), _on_all("predict")

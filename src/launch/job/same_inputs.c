@@ -330,14 +330,17 @@ static void look(void *context, struct display *display)
         same->hooks.look(same->hooks.look_context, display);
 }
 
-/* The completion record goes first. It must never stand beside inputs that have no result. */
+/* The completion record goes first. It must never stand beside inputs that have no result. Under its
+ * other name it tells a Python loop that the task was complete. */
 int same_inputs_keep(struct same_inputs *same, const struct rundir *rundir,
                      const struct task_record *record, struct launch_hooks *hooks,
                      struct error *error)
 {
-    char path[PATH_MAX];
+    char path[PATH_MAX], reopened[PATH_MAX];
     int code = file_join(path, sizeof path, rundir_path(rundir), "complete.json", error);
-    if (code == ONWARD_OK && same->runs_again && unlink(path) != 0)
+    if (code == ONWARD_OK)
+        code = file_join(reopened, sizeof reopened, rundir_path(rundir), "reopened.json", error);
+    if (code == ONWARD_OK && same->runs_again && rename(path, reopened) != 0)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
     if (code == ONWARD_OK)
         code = rundir_update_command(rundir, record, error);

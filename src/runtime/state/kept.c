@@ -251,6 +251,14 @@ static int find_shapes(struct onward *ow, int64_t step, size_t *bytes, uint64_t 
                      (long long)step);
 }
 
+/* The Python module decides by itself whether a finished program trains on (_steps/ending.py). */
+static bool is_of_python(const char *state, size_t bytes)
+{
+    static const char head[] = "{\"tree\":";
+    return bytes > sizeof(uint64_t) + sizeof head &&
+           memcmp(state + sizeof(uint64_t), head, sizeof head - 1) == 0;
+}
+
 int kept_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank, uint32_t size)
 {
     struct kept_arrays made = {0};
@@ -270,8 +278,10 @@ int kept_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank, uint32_
     made.count = KEPT_ARRAY_COUNT + has_shards;
     describe(&made, state, bytes, tail_rows, &origin);
     code = checkpoint_read(ow->run.path, step, made.arrays, made.count, &ow->error);
-    if (code == ONWARD_OK)
+    if (code == ONWARD_OK) {
+        origin.is_finished = origin.is_finished && !is_of_python(state, bytes);
         ow->kept->arrival.origin = origin;
+    }
     ow->kept->arrival.is_stored = true;
     ow->kept->arrival.has_shards = has_shards;
     return code;
