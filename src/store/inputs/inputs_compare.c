@@ -382,14 +382,37 @@ int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_ed
     return ONWARD_OK;
 }
 
+/* A task with fixed ranks completes without a checkpoint of its last step. */
+static void describe_going_on(const struct rundir *rundir, bool is_finished, char *text,
+                              size_t size)
+{
+    struct task_record record;
+    struct run_status status;
+    snprintf(text, size, "keeps it");
+    if (!is_finished || rundir_read_task(rundir, &record, NULL) != ONWARD_OK)
+        return;
+    bool has_fixed_ranks = task_record_has_fixed_ranks(&record);
+    task_record_clear(&record);
+    if (!has_fixed_ranks || rundir_read_status(rundir, &status, NULL) != ONWARD_OK ||
+        status.step <= 0 || status.checkpoint_step >= status.step)
+        return;
+    if (status.checkpoint_step > 0)
+        snprintf(text, size, "goes back to the checkpoint of step %lld",
+                 (long long)status.checkpoint_step);
+    else
+        snprintf(text, size, "starts at step 0, since the task has no checkpoint");
+}
+
 int inputs_refuse(const struct rundir *rundir, const struct inputs_verdict *verdict,
                   bool is_finished, const char *option, struct error *error)
 {
+    char going_on[64];
+    describe_going_on(rundir, is_finished, going_on, sizeof going_on);
     return error_set(error, ONWARD_ERR_OTHER_TASK,
                      "task %s was %s with other inputs: %s. Expected the same inputs, another "
-                     "task ID, %safresh (removes the stored state), or %sgo-on (keeps it)",
+                     "task ID, %safresh (removes the stored state), or %sgo-on (%s)",
                      strrchr(rundir_path(rundir), '/') + 1, is_finished ? "completed" : "started",
-                     verdict->changes, option, option);
+                     verdict->changes, option, option, going_on);
 }
 
 int inputs_admit(struct inputs *inputs, const struct rundir *rundir, enum inputs_rule rule,
