@@ -18,7 +18,7 @@ def list_groups(optimizer: Any) -> List[Dict[str, Any]]:
 
 def _list_schedules(optimizer: Any) -> List[Any]:
     """A schedule may have a wrapper of the optimizer, as under Accelerate."""
-    kinds = tuple(filter(None, (getattr(torch.optim.lr_scheduler, name, None) for name in _SCHEDULES)))
+    kinds = tuple(each for name, each in vars(torch.optim.lr_scheduler).items() if name in _SCHEDULES)
     return [each for each in gc.get_objects() if issubclass(type(each), kinds)
             and getattr(vars(each).get("optimizer"), "param_groups", None) is optimizer.param_groups]
 

@@ -211,8 +211,8 @@ class Watch:
     """Notes all that `roots` reach. Notes of an `earlier` watch are used again where they still hold.
 
     A watch that is not `thorough` is cheap enough for each step. It leaves out modules that are no roots,
-    large arrays, and what lies within long containers or at the `closed` paths. A thorough one leaves out only
-    what lies within containers of over `most_items`. Unless `can_undo_large`, a watch copies only small
+    large arrays, and what lies within long containers or at the `closed` paths. A thorough one leaves out
+    only what lies within containers of over `most_items`. Unless `can_undo_large`, a watch copies only small
     memory of the host.
     """
 

@@ -176,8 +176,8 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
     def _begin_fit(self) -> None:
         session, loop, module = self._session, self._trainer.fit_loop, self.lightning_module
         progress, run = Progress(self._trainer, self._writing, self._steps), loop.run
-        session.task.step_loop.variables = TrainerVariables(progress.list_owners(), self._steps.effects.changes,
-                                                     self._list_kept, session.warn)
+        session.task.step_loop.variables = TrainerVariables(
+            progress.list_owners(), self._steps.effects.changes, self._list_kept, session.warn)
         epochs = session.begin_training(progress)
 
         def fit() -> None:

@@ -330,8 +330,8 @@ static void look(void *context, struct display *display)
         same->hooks.look(same->hooks.look_context, display);
 }
 
-/* The completion record goes first. It must never stand beside inputs that have no result. Under its
- * other name it tells a Python loop that the task was complete. */
+/* The completion record goes first. It must never stand beside inputs that have no result. Under
+ * its other name it tells a Python loop that the task was complete. */
 int same_inputs_keep(struct same_inputs *same, const struct rundir *rundir,
                      const struct task_record *record, struct launch_hooks *hooks,
                      struct error *error)

@@ -1,6 +1,8 @@
 """Composes a loop over task.steps() from a seed. Its task.keep() leaves out a random part of the state.
 
-    python_forgetful.py SEED all|some     prints a program, which writes a digest of its results to argv[1]
+    python_forgetful.py SEED all|some
+
+prints a program. Its arguments are the file for a digest of its results, and the number of epochs.
 """
 import random
 import sys
@@ -52,8 +54,9 @@ def plain(value):
         return list(map(plain, value))
     return value.tolist() if hasattr(value, "tolist") else value
 
+epochs = 3
 if __name__ == "__main__":
-    task = onward.Task(parts=4)
+    task, epochs = onward.Task(parts=4), int(sys.argv[2])
 """
 SETUP = """torch.manual_seed(0)
 x = torch.randn(32, 3)
@@ -86,7 +89,7 @@ def compose(seed, forgets):
         setup += "def train():\n" + within(steps + "return total\n")
     epoch = code(2) + ("score = train()\n" if has_inner_function else steps + "score = total\n") + code(5)
     program = setup + f"task.keep({', '.join(f'{name}={name}' for name in kept)})\nscores = []\n" \
-        + "for epoch in task.epochs(3):\n" + within(epoch + "scores.append(score)\n")
+        + "for epoch in task.epochs(epochs):\n" + within(epoch + "scores.append(score)\n")
     result = f"hashlib.sha256(repr(plain([scores, {', '.join(names)}])).encode()).hexdigest()\n"
     program = "def main():\n" + within(program + "return " + result) + "result = main()\n" if in_function \
         else program + "result = " + result
