@@ -127,10 +127,11 @@ def reopen(start, tmp_path):
         if step is None:
             task.step_loop.finish()
         run = tmp_path / f"run of {id(task)}"
-        (run / "first-versions" / "begun").mkdir(parents=True, exist_ok=True)
-        (run / "reopened.json").touch()
-        return start(arrival=task.script.states[step or max(task.script.states)], is_stored=True,
-                     directory=run, steps=steps)
+        step = step or max(task.script.states)
+        for name in f"ckpt/step-{step:08}.h5", "reopened.json", "first-versions/begun":
+            (run / name).parent.mkdir(parents=True, exist_ok=True)
+            (run / name).touch()
+        return start(arrival=task.script.states[step], is_stored=True, directory=run, steps=steps)
     return make
 
 

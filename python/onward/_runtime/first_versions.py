@@ -12,7 +12,7 @@ _library: Any = ctypes.CDLL(None)  # The launcher may have preloaded it.
 
 
 def find_edition(run: str) -> int:
-    """Returns a number that differs after each start that a person has begun, and that may have edits."""
+    """Returns when a person last started the task, in nanoseconds, or 0. Such a start may have edits."""
     try:
         return os.lstat(os.path.join(run, "first-versions", "begun")).st_mtime_ns
     except OSError:

@@ -66,8 +66,6 @@ class Steps:
         self._goal = Position()
         self._onces = 0  # since a loop began or ended
         self._ending: Union[ending.Ending, str] = "it has no steps"  # or why the task could not train on
-        self._edition = first_versions.find_edition(self._runtime.directory) \
-            if self._runtime.asks_for_state else 0
         self._rates: Any = None  # a rates.BaseRates
         self._has_ended_pass = False  # The last step of the limit was the last one of its pass.
         self._has_begun = self._has_warned = self._has_threads = False
@@ -110,9 +108,18 @@ class Steps:
             self._arrival = _Arrival(packed, arrival.is_stored)
             self._goal = Position(**packed.unpack(packed.tree["position"], False))
 
+    def _may_be_edited(self) -> bool:
+        """Whether a person has started the task since the checkpoint of this step was written."""
+        run = self._runtime.directory
+        try:
+            written_ns = os.stat(os.path.join(run, "ckpt", f"step-{self._member.step:08}.h5")).st_mtime_ns
+        except OSError:
+            return False
+        return written_ns <= first_versions.find_edition(run)
+
     def _reopen(self, packed: packing.Packed) -> None:
         """The program had run to its end. It runs again, from its last loop's end, only if a person asks."""
-        is_asked = packed.tree.get("edition") != self._edition
+        is_asked = self._may_be_edited()
         obstacle = ending.go_back(packed) if is_asked else ""
         if is_asked and not obstacle:
             return
@@ -295,15 +302,14 @@ class Steps:
 
     def _load_rates(self) -> None:
         if self._rates and (saved := self._unpack("rates")):
-            for text in self._rates.load(self._list_optimizers(), saved,
-                                         self._unpack("edition") != self._edition):
+            for text in self._rates.load(self._list_optimizers(), saved, self._may_be_edited()):
                 if self._runtime.role.rank == 0:
                     self.doubts.warn(text)
 
     def _describe_pass(self) -> Dict[str, Any]:
         found = {"streams": self._streams, "at_pass": self.at_pass, "at_epoch": self._at_epoch,
                  "unjudged": self.rollback.unjudged, "rates": self.note_rates()}
-        return {"edition": self._edition, **{name: each for name, each in found.items() if each}}
+        return {name: each for name, each in found.items() if each}
 
     def _configs(self) -> Dict[str, str]:
         """For `onward ckpt export'."""
