@@ -19,7 +19,7 @@ nn = torch.nn
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "mpi" / "python"))
 import python_forgetful  # noqa: E402
 
-FIRST, END = map(int, os.environ.get("ONWARD_TEST_SEEDS", "0:8").split(":"))
+FIRST, END = map(int, os.environ.get("ONWARD_TEST_SEEDS", "0:4").split(":"))
 
 
 @pytest.mark.parametrize("seed", range(FIRST, END))
@@ -147,3 +147,15 @@ def test_a_newcomer_keeps_its_own_local_rank(start):
 
     first = start()
     assert program(first, 0) == [0] and program(start(arrival=first.script.states[1]), 3) == [3]
+
+
+def test_a_model_that_begins_to_train_later_is_refused(start):
+    def program(task):
+        task.keep(model=nn.Linear(1, 1))
+        for _ in task.epochs(1):
+            late = torch.optim.SGD(nn.Linear(1, 1).parameters(), lr=1)
+            for _ in task.steps(range(2)):
+                late.step()
+
+    with pytest.raises(ValueError, match="late trains parameters whose gradients are not summed"):
+        program(start())

@@ -97,8 +97,12 @@ def keep_trained(kept: Kept) -> None:
     trained -= {id(each) for module in Model(kept.objects()).modules for each in module.parameters(False)}
     inner = {id(each) for module in modules for each in module.modules() if each is not module}
     for name, each in new.items():
-        if not is_a(each, torch.nn.Module) \
-                or id(each) not in inner and not trained.isdisjoint(map(id, each.parameters())):
+        if is_a(each, torch.nn.Module):
+            is_needed = id(each) not in inner and not trained.isdisjoint(map(id, each.parameters()))
+        else:  # The program may have kept a wrapper of this optimizer.
+            is_needed = all(one.param_groups is not getattr(each, "param_groups", None)
+                            for one in kept.objects() if hasattr(one, "param_groups"))
+        if is_needed:
             kept.add_found(name, each)
 
 
@@ -131,6 +135,7 @@ class LoopVariables(Variables):
         self._data: Any = None  # of the running pass
         self._iterators: Dict[int, Tuple[Any, Any]] = {}  # with the first fingerprint of each, by their ids
         self._start: Optional[Tuple[_Running, Watch]] = None
+        self._earlier: Optional[Watch] = None
         self._list_advanced(running)
 
     def _list_advanced(self, running: _Running) -> List[str]:
@@ -160,7 +165,8 @@ class LoopVariables(Variables):
         running, summed = _find_running(), set(map(id, model.parameters))
         self._leave_out_kept(self._baseline)
         texts = self._list_advanced(running)
-        texts += [f"{name} trains parameters whose gradients are not summed; expected it in task.keep()"
+        texts += [f"{name} trains parameters whose gradients are not summed; expected it in task.keep(), "
+                  "or onward.ignore() on it"
                   for name, each in _walk(running) if is_a(each, torch.optim.Optimizer)
                   and not summed.issuperset(map(id, Model([each]).optimized))]
         texts += [f"the loop changes {each.name()}, and onward cannot copy a {each.type.__name__}; expected "
@@ -175,10 +181,13 @@ class LoopVariables(Variables):
         running = _find_running()
         roots = {**ownership.own_modules(), **{name: dict(each) for name, each in running.live.items()}}
         self._start = running, Watch({(name,): each for name, each in roots.items()}, self._sight, False,
-                                     self._start and self._start[1], can_undo_large=False)
+                                     self._earlier, can_undo_large=False)
 
     def forget_start(self) -> None:
-        """Lets go of the values that the step may replace."""
+        """Lets go of the values that the step may replace. The notes of long containers are dear, and stay."""
+        if self._start:
+            self._earlier = watch = self._start[1]
+            watch.notes = {key: each for key, each in watch.notes.items() if len(each[1].children) > LONG}
         self._start = None
 
     def save_start(self) -> Optional[Saved]:

@@ -486,7 +486,7 @@ class Steps:
             return range(0)
         if epoch not in numbers:
             raise ValueError(f"epochs: the task is in epoch {epoch}; expected one of {numbers}")
-        if self._unpack("mark"):
+        if self._has_mark:
             self._load(is_whole=False)
             return numbers[numbers.index(epoch):]
         self.position.seed, self.position.step_loops = self._goal.seed, self._goal.step_loops
@@ -588,9 +588,13 @@ class Steps:
         if self._runtime.is_behind or self.rollback.is_pending:
             yield from self._catch_up(data)
 
+    @property
+    def _has_mark(self) -> bool:
+        return bool(self._arrival and self._arrival.packed.tree["mark"])
+
     def _is_behind_goal(self) -> bool:
         """A goal without a mark lies behind its loop over steps."""
-        return self.position.step_loops < self._goal.step_loops + (not self._unpack("mark"))
+        return self.position.step_loops < self._goal.step_loops + (not self._has_mark)
 
     def _end_step(self, data: Any) -> None:
         """The step may be the last by the limit, or as the last one of a program's only loop."""
