@@ -11,8 +11,8 @@ from .._variables.capture import Capture
 from .._variables.fields import ABSENT
 from .._variables.restore import Restore
 from .._variables.sight import Sight, undisturbed
+from .._variables.control_flow import is_dead
 from . import clocks, exit_calls, files
-from .control_flow import is_dead
 from .data import generators
 from .data.iterators import Iterators
 from .place import Loop

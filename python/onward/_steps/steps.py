@@ -3,6 +3,7 @@
 The state is asked for between two steps: after a batch was fetched, and before the program gets it. A
 newcomer runs the program from its top. Its loops skip to that batch, and once() skips the work on the way.
 """
+import contextlib
 import dataclasses
 import gc
 import os
@@ -12,16 +13,20 @@ import weakref
 from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple, Union
 
 from .._data import sources
-from .._runtime import runtime
+from .._runtime import first_versions, runtime
+from .._runtime.doubts import Doubts
 from .._runtime.member import Member
 from .._values import packing, seeds, tree
 from .._variables.kept import Kept
-from . import results
+from . import ending, results
 from .loop import Loop
 from .rollback import Rollback
 from .step_start import StepStart
 
 _MOST_WAITING = 8
+_LEFT_EARLY = "its training has not ended by a number of epochs or steps that onward knows"
+_CHECKED_STEPS = (1, 2, 4, 8)  # Before these, onward looks for changes that it cannot follow.
+_CHANGES = " changes"  # ends the key of what a once() before the first loop has changed
 
 
 @dataclasses.dataclass
@@ -38,6 +43,8 @@ class Position:
     parcel_bytes: int = 0  # the room of each part for task.collect()
     cut: List[int] = dataclasses.field(default_factory=list)  # of sharded state: host failures, then hosts
     sums_bfloat16: bool = False  # A task of onward 0.4 keeps its bits, and so sums in float32.
+    finds_state: bool = False  # A task of an earlier release has only what task.keep() names.
+    epoch_stops: Dict[str, int] = dataclasses.field(default_factory=dict)  # of the loops that have run out
 
 
 class _Arrival(NamedTuple):
@@ -58,6 +65,9 @@ class Steps:
         self._arrival: Optional[_Arrival] = None  # until this newcomer has reached `_goal`
         self._goal = Position()
         self._onces = 0  # since a loop began or ended
+        self._ending: Union[ending.Ending, str] = "it has no steps"  # or why the task could not train on
+        self._rates: Any = None  # a rates.BaseRates
+        self._has_ended_pass = False  # The last step of the limit was the last one of its pass.
         self._has_begun = self._has_warned = self._has_threads = False
         limit = os.environ.get("ONWARD_STEPS") if self._runtime.is_launched else None
         self._limit = int(limit) if limit else member.step_count
@@ -67,8 +77,11 @@ class Steps:
         self.start = StepStart()
         self._saver: Any = None
         self._meetings: Any = None
-        self.variables: Any = None  # a trainers.variables.Variables
+        self.doubts, self._messages = Doubts(self._runtime), results.Messages(self._runtime)
+        self.has_trainer = False  # A trainer makes `variables` itself, and undoes what each part changes.
+        self.variables: Any = None  # a variables.Variables
         self.at_pass: Any = None  # those that the running pass over the data has begun with
+        self._at_epoch: Any = None  # those that the running epoch has begun with, and the generators
         self._persistent: Any = None  # refers weakly to the newest pass's loader, if its processes stay
         self._streams: List[Dict[str, Any]] = []  # the facts of each pass over a stream within this loop
         self._passes, self._is_fetching = 0, False  # So many of those have begun in this process.
@@ -90,8 +103,34 @@ class Steps:
     def _expect(self, arrival: runtime.Arrival) -> None:
         if arrival.content is not None:
             packed = packing.Packed.of(arrival.content)
+            if packed.tree["mark"] is None:
+                self._reopen(packed)
             self._arrival = _Arrival(packed, arrival.is_stored)
             self._goal = Position(**packed.unpack(packed.tree["position"], False))
+
+    def _may_be_edited(self) -> bool:
+        """Whether a person has started the task since the checkpoint of this step was written."""
+        run = self._runtime.directory
+        try:
+            written_ns = os.stat(os.path.join(run, "ckpt", f"step-{self._member.step:08}.h5")).st_mtime_ns
+        except OSError:
+            return False
+        return written_ns <= first_versions.find_edition(run)
+
+    def _reopen(self, packed: packing.Packed) -> None:
+        """The program had run to its end. It runs again, from its last loop's end, only if a person asks."""
+        is_asked = self._may_be_edited()
+        obstacle = ending.go_back(packed) if is_asked else ""
+        if is_asked and not obstacle:
+            return
+        if is_asked and any(os.path.exists(os.path.join(self._runtime.directory, name))
+                            for name in ("complete.json", "reopened.json")):
+            raise ValueError(f"the complete task cannot train on, since {obstacle}; expected `onward resume "
+                             "--from STEP' with an earlier checkpoint, or a new task")
+        self._runtime.finish()
+        while self._runtime.go_forward() > 0:
+            pass
+        self._runtime.leave()
 
     def prepare_join(self, objects: List[Any]) -> None:
         """Looks at the frozen weights of objects that will be kept, while no other worker waits."""
@@ -183,10 +222,13 @@ class Steps:
                                   "the program ended before it reached the task's step; expected the loops "
                                   "that the task began with, and task.epochs() in place of range()")
         self.source = None
+        if not self.has_trainer:
+            self.variables = self.at_pass = self._at_epoch = None
         self.rollback.tell_unchecked()
         self._runtime.finish()
         while self._next() > 0:
             pass
+        self._messages.remove_files()
         self._runtime.close()
 
     # ---- the state -------------------------------------------------------------------------------
@@ -199,17 +241,74 @@ class Steps:
             self.sharded.reshard()
         return Model(self.kept.objects())
 
-    def _state(self) -> Dict[str, Any]:
+    @property
+    def _loop_variables(self) -> Any:
+        """A loop_variables.LoopVariables, or None."""
+        return None if self.has_trainer else self.variables
+
+    def _find_state(self) -> None:
+        """Is called as an outermost loop begins. Every process comes there, also one that skips the loop."""
+        if any(epoch is not None for epoch, _ in self.position.epoch_loops):
+            return
+        self.position.finds_state = self._goal.finds_state if self._arrival else \
+            self.position.finds_state or self._is_before_loops
+        if self.has_trainer or not self.position.finds_state or "torch" not in sys.modules:
+            return
+        from .loop_variables import LoopVariables, keep_trained
+        self._runtime.busy()
+        keep_trained(self.kept)
+        if not self.variables and self._runtime.asks_for_state:
+            self.variables = LoopVariables(self.kept, self.doubts)
+
+    @property
+    def _is_before_loops(self) -> bool:
+        return not self.position.step_loops and not self.position.epoch_loops
+
+    def _state(self, is_for_undoing: bool = False, is_ending: bool = False) -> Dict[str, Any]:
         model = self.model()
         values, how = self.kept.dump()
-        return {"configs": self._configs(), "shards": self.sharded and self.sharded.describe(),
-                "values": values, "how": how, "position": dataclasses.asdict(self.position),
-                "torch": model and model.dump(), "mark": self.source and self.source.mark(),
-                "generators": seeds.snapshot(), **self._describe_pass(),
-                "variables": self.variables and self.variables.save()}
+        state = {"configs": self._configs(), "shards": self.sharded and self.sharded.describe(),
+                 "values": values, "how": how, "position": dataclasses.asdict(self.position),
+                 "torch": model and model.dump(), "generators": seeds.snapshot(), **self._describe_pass(),
+                 "mark": self.source and (self.source.place() if is_ending else self.source.mark()),
+                 "variables": self.variables and (self.variables.save_for_undoing() if is_for_undoing
+                                                  else self.variables.save())}
+        if not self.source and not is_ending:
+            state["ending"] = ending.refuse(self._ending) if isinstance(self._ending, str) else \
+                self._ending.describe(state)
+        return state
+
+    def note_ending(self, obstacle: str = "") -> None:
+        """Is called at the end of a step or of an epoch that may be the task's last. See ending.py."""
+        self._ending = obstacle or ("its state is sharded" if self.sharded else "")
+        if self._ending or self._arrival or not self._runtime.asks_for_state:
+            return
+        self._runtime.busy()
+        try:
+            self._ending = ending.Ending({**self._state(is_ending=True), "is_done": True})
+        except Exception as error:  # The training itself has succeeded.
+            self._ending = f"the state at its loop's end was not kept ({error!r:.100})"
+
+    def note_rates(self, optimizers: Optional[List[Any]] = None) -> Any:
+        """Is called before a state is loaded into the optimizers. By default those are the kept ones."""
+        if "torch" not in sys.modules:
+            return None
+        from .._torch.rates import BaseRates
+        self._rates = self._rates or BaseRates()
+        return self._rates.note(optimizers or self._list_optimizers())
+
+    def _list_optimizers(self) -> List[Any]:
+        return [each for each in self.kept.objects() if hasattr(each, "param_groups")]
+
+    def _load_rates(self) -> None:
+        if self._rates and (saved := self._unpack("rates")):
+            for text in self._rates.load(self._list_optimizers(), saved, self._may_be_edited()):
+                if self._runtime.role.rank == 0:
+                    self.doubts.warn(text)
 
     def _describe_pass(self) -> Dict[str, Any]:
-        found = {"streams": self._streams, "at_pass": self.at_pass, "unjudged": self.rollback.unjudged}
+        found = {"streams": self._streams, "at_pass": self.at_pass, "at_epoch": self._at_epoch,
+                 "unjudged": self.rollback.unjudged, "rates": self.note_rates()}
         return {name: each for name, each in found.items() if each}
 
     def _configs(self) -> Dict[str, str]:
@@ -231,18 +330,29 @@ class Steps:
             self.start.note(self._member.step + (self._has_begun and not has_batch), state, self.model,
                             is_urgent=not has_batch)
 
+    def forget_start(self) -> None:
+        """The step has gone too far to be taken back."""
+        self.start.forget()
+        if self._loop_variables:
+            self._loop_variables.forget_start()
+
     def pack_start(self) -> Optional[Tuple[int, memoryview]]:
         """After an exception: the unfinished step, and the state with which it began, if that is known."""
         state, model = self.start.restore(), self.model()
         if not state or not self.position.is_finite and tree.has_nan(state["values"]):
             return None
-        state.update(configs=self._configs(), shards=None, torch=model and model.dump(),
-                     variables=self.variables and self.variables.save_start(), **self._describe_pass())
+        state.update(variables=self.variables and self.variables.save_start(), configs=self._configs(),
+                     shards=None, torch=model and model.dump(), **self._describe_pass())
+        if self.variables and not state["variables"]:
+            return None
         return self.start.step, (self._tensor_saver().pack_alone(state, model, _allocate) if model
                                  else packing.pack(state, _allocate))
 
     def _pack(self, allocate: runtime.Allocate) -> memoryview:
         return packing.pack(self._state(), allocate)
+
+    def _pack_for_undoing(self, allocate: runtime.Allocate) -> memoryview:
+        return packing.pack(self._state(is_for_undoing=True), allocate)
 
     def _tensor_saver(self) -> Any:
         from .._state.saving import Saver
@@ -315,6 +425,8 @@ class Steps:
         self._load_variables()
         self.kept.load(self._unpack("values", loader, not is_whole), self._unpack("how"), is_whole)
         seeds.restore(self._unpack("generators"))
+        if is_whole:
+            self._load_rates()
         if loader and is_whole:
             loader.end()
         if is_whole and self.sharded and self._goal.cut and self.sharded.describe() != self._unpack("shards"):
@@ -331,33 +443,66 @@ class Steps:
 
     # ---- the loops -------------------------------------------------------------------------------
     def _is_over(self) -> bool:
-        begun = self._member.step + 1 if self._has_begun else 0
+        begun = self._member.step + 1 if self._has_begun else 0 if self._arrival else self._member.step
         return self._limit is not None and begun >= self._limit
 
     def epochs(self, numbers: range) -> Iterator[int]:
         """See Task.epochs()."""
         self.join()
+        self._find_state()
+        self.note_rates()
         position, number = self.position, len(self.position.epoch_loops)
         entry: List[Any] = [None, position.step_loops]
         position.epoch_loops.append(entry)
+        stop = numbers.stop
         if self._arrival and number < len(self._goal.epoch_loops):
-            epoch, position.step_loops = self._goal.epoch_loops[number]
-            if epoch is not None and epoch not in numbers:
-                raise ValueError(f"epochs: the task is in epoch {epoch}; expected one of {numbers}")
-            numbers = range(0) if epoch is None else numbers[numbers.index(epoch):]
-            if numbers:
-                self._load(is_whole=False)
+            numbers = self._skip_epochs(numbers, number)
         try:
             for epoch in numbers:
                 if self._is_over():
+                    if self._has_ended_pass:
+                        self.note_ending()
                     return
                 entry[:], self._onces = (epoch, position.step_loops), 0
                 position.results = {key: each for key, each in position.results.items()
                                     if not key.startswith(f"epoch {number} ")}
                 self._is_last_epoch = epoch == numbers[-1]
+                self._begin_epoch()
                 yield epoch
+            if entry[0] is not None and (self._has_ended_pass or not self._is_over()):
+                self.note_ending()
+            if not self._is_over():
+                position.epoch_stops[str(number)] = stop
         finally:
             entry[:], self._onces = (None, position.step_loops), 0
+
+    def _skip_epochs(self, numbers: range, number: int) -> range:
+        """Returns the epochs that are left for a newcomer in the loop of that number."""
+        epoch, self.position.step_loops = self._goal.epoch_loops[number]
+        if epoch is None:
+            if (stop := self._goal.epoch_stops.get(str(number), numbers.stop)) != numbers.stop:
+                raise ValueError(f"epochs: the task has ended this loop at {stop}, and is in a later one; "
+                                 f"expected {stop} in place of {numbers.stop}, or a new task")
+            return range(0)
+        if epoch not in numbers:
+            raise ValueError(f"epochs: the task is in epoch {epoch}; expected one of {numbers}")
+        if self._has_mark:
+            self._load(is_whole=False)
+            return numbers[numbers.index(epoch):]
+        self.position.seed, self.position.step_loops = self._goal.seed, self._goal.step_loops
+        self.position.epoch_loops[number][0] = epoch
+        self._arrive()  # A complete task trains on, behind the end of that epoch.
+        return numbers[numbers.index(epoch) + 1:]
+
+    def _begin_epoch(self) -> None:
+        """A newcomer runs the code before the epoch's first batch with the variables that the others had."""
+        generators = list(filter(seeds.is_generator, self.kept.objects()))
+        if self._loop_variables and not self._arrival:
+            self._at_epoch = [self.variables.save(is_light=True), seeds.snapshot(generators)]
+        elif self._loop_variables and (found := self._unpack("at_epoch")):
+            self._at_epoch = found
+            self.variables.load(found[0])
+            seeds.restore(found[1], generators)
 
     def _limit_threads(self) -> None:
         """Happens once, so that the program can choose another number."""
@@ -385,10 +530,13 @@ class Steps:
         """See Task.steps()."""
         self.join()
         self.kept.check()
+        self._find_state()
+        self.note_rates()
         self._adopt_shards()
         self.position.step_loops += 1
         self._onces, mark = 0, None
-        if self._is_over() or self._arrival and self.position.step_loops < self._goal.step_loops:
+        if self._is_over() or self._arrival and self._is_behind_goal():
+            self._has_ended_pass = False
             return
         _use_gpu_of(self.model())
         if self._arrival:
@@ -398,28 +546,36 @@ class Steps:
             self.position.sums_bfloat16 = True
         source = self._open(data)
         self._begin_pass(source)
+        if self._loop_variables:
+            self._loop_variables.begin_pass(data)
         self.rollback.begin_loop(data, self._is_last_epoch if self.position.epoch_loops
                                  else self.position.step_loops == 1)
         self._runtime.may_detour = lambda: self._may_detour(data)
         try:
             for batch in self._fetch(source, mark):
-                if self._arrival:
-                    self._arrive()
+                if self._arrival and self._arrive():
+                    if self._is_over():
+                        break
+                    continue
                 if self.source is not source and (model := self.model()):
                     self._tensor_saver().begin_loop(model)
                 self.source, self.index = source, source.index
                 self._next(may_rejoin=self._can_begin_again(data))
                 if self._runtime.is_behind:
                     break
-                pack = self._pack if self._can_begin_again(data) else None
+                if self._loop_variables and self._member.step in _CHECKED_STEPS:
+                    self._loop_variables.refuse_uncopyable(self.model())
+                pack = self._pack_for_undoing if self._can_begin_again(data) else None
                 self.rollback.begin_step(self.index, self._is_over(), pack)
                 self._note_start(source, has_batch=True)
+                self._ending = _LEFT_EARLY
                 self._member.enter_step()
                 yield batch
-                self.start.forget()
+                self.forget_start()
                 if self.source is not source:
                     raise RuntimeError("steps: another loop over task.steps() ran within this one; expected "
                                        "one at a time, as in task.steps(zip(first, second))")
+                self._end_step(data)
                 if self._is_over() or self._runtime.is_behind or self.rollback.is_pending:
                     break
         finally:
@@ -431,6 +587,26 @@ class Steps:
                 self._runtime.busy()
         if self._runtime.is_behind or self.rollback.is_pending:
             yield from self._catch_up(data)
+
+    @property
+    def _has_mark(self) -> bool:
+        return bool(self._arrival and self._arrival.packed.tree["mark"])
+
+    def _is_behind_goal(self) -> bool:
+        """A goal without a mark lies behind its loop over steps."""
+        return self.position.step_loops < self._goal.step_loops + (not self._has_mark)
+
+    def _end_step(self, data: Any) -> None:
+        """The step may be the last by the limit, or as the last one of a program's only loop."""
+        if self.has_trainer or self._runtime.is_behind or self.rollback.is_pending \
+                or not (self._is_over() or self.position.step_loops == 1 and not self.position.epoch_loops):
+            return
+        is_last = False
+        with contextlib.suppress(TypeError, NotImplementedError):
+            is_last = self.index + 1 == len(data)
+        if is_last or self._is_over():
+            self._has_ended_pass = is_last and self._is_over()
+            self.note_ending()
 
     def _begin_pass(self, source: sources.Source) -> None:
         """A newcomer opens the data with the variables that the others had when they did."""
@@ -486,17 +662,21 @@ class Steps:
         self._has_begun = False
         yield from self.batches(data)
 
-    def _arrive(self) -> None:
+    def _arrive(self) -> bool:
+        """Returns whether the state is from the end of its step, so that the batch is done."""
         assert self._arrival
+        is_done = bool(self._unpack("is_done"))
         self._runtime.busy()
         self._load(is_whole=True)
         self.lacks_tensors = any("apart" in each for each in self._arrival.packed.places)
         position, goal = self.position, self._goal
         position.results, position.summed, position.is_finite = goal.results, goal.summed, goal.is_finite
         position.parcel_bytes, position.sums_bfloat16 = goal.parcel_bytes, goal.sums_bfloat16
+        position.epoch_stops = goal.epoch_stops
         self.rollback.unjudged = self._unpack("unjudged") or []
         self._member.step_metrics.pending.clear()
         self._arrival, self._runtime.is_joining = None, self.lacks_tensors
+        return is_done
 
     def warn_of_counter(self, loop: Loop) -> None:
         """Warns once if enumerate() counts the steps."""
@@ -508,17 +688,38 @@ class Steps:
                                "in mid-epoch; task.enumerate(...) has the right numbers")
 
     # ---- work that is done once ------------------------------------------------------------------
-    def _share(self, work: Callable[[], Any], busy_s: float, key: str = "") -> Any:
-        def pickled_result() -> bytes:
+    def _share(self, work: Callable[[], Any], busy_s: float, key: str = "", watched: Any = None) -> Any:
+        """The other workers repeat what the `watched` function changes. The work calls that function."""
+        has_worked, is_lasting = False, self._is_before_loops  # No baseline will have such changes.
+
+        def message() -> bytes:
+            nonlocal has_worked
             self._runtime.busy(busy_s)
-            return results.dump(work())
+            recording, has_worked = watched and self._record(watched), True
+            result = results.dump(work())
+            return self._messages.write(result, recording.end() if recording else b"", is_lasting)
 
         self.begin_round("once")
-        result = self._runtime.once(pickled_result)
+        result, changes = self._messages.take(self._runtime.once(message), is_lasting)
         self.open_call = ""
         if key and result:
             self.position.results[key] = result
+        if changes and is_lasting:
+            self.position.results[key + _CHANGES] = changes
+        if changes and not has_worked:
+            self._repeat(watched, self._messages.read_changes(changes))
         return pickle.loads(result) if result else None
+
+    def _record(self, work: Callable[[], Any]) -> Any:
+        """A once_changes.Recording, or None if no other process needs one or onward cannot search."""
+        if self.has_trainer or "torch" not in sys.modules or not self._runtime.asks_for_state:
+            return None
+        from .once_changes import Recording
+        return Recording(work, self.model().modules if self.sharded and self.sharded.units else [])
+
+    def _repeat(self, work: Callable[[], Any], changes: bytes) -> None:
+        from . import once_changes
+        once_changes.apply(work, changes)
 
     def _key_of_once(self) -> str:
         loops = self.position.epoch_loops
@@ -542,11 +743,13 @@ class Steps:
             self.sharded.reshard()  # The work does that on one worker, and all must stay alike.
         key = "" if self.source else self._key_of_once()
         if self._arrival:
+            if changes := self._goal.results.get(key + _CHANGES):
+                self._repeat(work, self._messages.read_changes(changes, is_trusted=False))
             stored = self._goal.results.get(key)
             is_trusted = not self._arrival.is_stored or self._member.pickled
             harmless_alone: tree.Names = set()
             return None if stored is None else tree.unpickle(stored, True if is_trusted else harmless_alone)
-        result = self._share(without_trace, busy_s, key)
+        result = self._share(without_trace, busy_s, key, work)
         if not self.source:
             self._runtime.busy()
         return result

@@ -14,7 +14,7 @@ from ..trainers import process, sharding
 from ..trainers.attributes import find_helpers, replaced
 from ..trainers.gathering import once_whole
 from ..trainers.session import Session, choose_ranks
-from ..trainers.variables import Variables
+from ..trainers.variables import TrainerVariables
 from . import fsdp, hooks, private, rank_loaders, refusals, writing
 from .fetching import Fetcher, Unread
 from .private import fabric, is_of_lightning, is_overridden, pl, rank_zero_only
@@ -22,6 +22,12 @@ from .progress import Progress
 from .steps import SharedSteps
 
 TorchCheckpointIO = pl.plugins.TorchCheckpointIO
+
+
+def _is_at_limit(trainer: pl.Trainer) -> bool:
+    """Whether the running epoch is the last by max_epochs or max_steps."""
+    return bool(trainer.current_epoch + 1 == trainer.max_epochs
+                or 0 <= trainer.max_steps <= trainer.global_step)
 
 
 def _is_called_by_lightning() -> bool:
@@ -170,8 +176,8 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
     def _begin_fit(self) -> None:
         session, loop, module = self._session, self._trainer.fit_loop, self.lightning_module
         progress, run = Progress(self._trainer, self._writing, self._steps), loop.run
-        session.task.step_loop.variables = Variables(progress.list_owners(), self._steps.effects.changes,
-                                                     self._list_kept, session.warn)
+        session.task.step_loop.variables = TrainerVariables(
+            progress.list_owners(), self._steps.effects.changes, self._list_kept, session.warn)
         epochs = session.begin_training(progress)
 
         def fit() -> None:
@@ -235,6 +241,10 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
         fetcher = Fetcher(own_fetcher, trainer.fit_loop.epoch_loop.batch_progress, task, self._begin_step)
         with contextlib.closing(fetcher):
             run(fetcher)
+            if self._session.is_arriving:  # A complete training goes on behind the end of this epoch.
+                next(fetcher, None)
+            elif task.step_loop.source and _is_at_limit(trainer):
+                task.step_loop.note_ending()
         trainer.should_stop |= next(epochs, None) is None
 
     def _begin_step(self, batch: Any) -> Any:
@@ -340,6 +350,7 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
 
     def load_optimizer_state_dict(self, checkpoint: Mapping[str, Any]) -> None:
         task = self._session.task
+        task.step_loop.note_rates(list(self.optimizers))
         if not self._session.has_shards:
             return super().load_optimizer_state_dict(checkpoint)  # type: ignore[no-any-return]
         if not self._shards:
