@@ -35,7 +35,7 @@ static struct opened files[MOST_FILES];
 static atomic_uint file_count; /* Beyond MOST_FILES, the list lacks a file. */
 static int64_t loaded_ns;
 static _Atomic int64_t begun_ns = INT64_MAX; /* of the task; 0 if it needs no notes */
-static _Thread_local bool is_ignored, was_wrapped;
+static _Thread_local bool is_ignored, was_wrapped, is_remembering;
 
 static int64_t time_in_ns(struct timespec time)
 {
@@ -111,12 +111,17 @@ static void remember(int fd, int directory, const char *given)
     files[index].is_ready = true;
 }
 
+/* A preloaded library may open a file inside of fstat, and so come here again. */
 static int see(int fd, int directory, const char *path)
 {
     int reason = errno;
     was_wrapped = true;
-    if (fd >= 0 && path && begun_ns > 0 && !is_ignored && file_count <= MOST_FILES)
+    if (fd >= 0 && path && begun_ns > 0 && !is_ignored && !is_remembering &&
+        file_count <= MOST_FILES) {
+        is_remembering = true;
         remember(fd, directory, path);
+        is_remembering = false;
+    }
     errno = reason;
     return fd;
 }
