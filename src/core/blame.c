@@ -87,6 +87,22 @@ void blame_acquit(struct blame *blame, int64_t step)
     }
 }
 
+void blame_excuse_kill(struct blame *blame, uint32_t host, double since_s)
+{
+    for (struct suspect *each = blame->suspects; each < blame->suspects + blame->used; each++) {
+        enum evidence_kind kind = each->last.kind;
+        if (each->last.host != host || each->last.now_s < since_s || each->step_count == 0 ||
+            (kind != EVIDENCE_KILL && kind != EVIDENCE_EARLY_KILL))
+            continue;
+        each->score = each->score > weights[kind] ? each->score - weights[kind] : 0;
+        each->step_score -= weights[kind];
+        each->count--;
+        each->step_count--;
+        each->is_quarantined = false;
+        each->last.kind = EVIDENCE_REMARK;
+    }
+}
+
 void blame_fade(struct blame *blame, double worked_s)
 {
     for (uint32_t i = 0; i < blame->used; i++)

@@ -14,7 +14,7 @@ enum { BLAME_SUSPECTS = 1024, BLAME_SUBTASKS = 8, BLAME_WHOLE_HOST = -1 };
 
 enum evidence_kind {
     EVIDENCE_REMARK,     /* is only told, as a lost host, which has a back-off of its own */
-    EVIDENCE_KILL,       /* A person, or a lack of memory, may be the cause. */
+    EVIDENCE_KILL,       /* A person may be the cause. */
     EVIDENCE_EARLY_KILL, /* of a replacement in its first steps */
     EVIDENCE_FAILURE,    /* an exception, a crash, a hang, or one wrong result */
     EVIDENCE_PROOF,      /* a bad link, a failed health check, or results that stay wrong */
@@ -61,6 +61,8 @@ bool blame_is_deadly(struct opinion opinion, uint32_t hosts);
 struct suspect *blame_add(struct blame *blame, const struct evidence *evidence);
 /* Withdraws the evidence of a step in which the program was at fault. */
 void blame_acquit(struct blame *blame, int64_t step);
+/* Withdraws a kill on the host since that time, because the job has run out of memory there. */
+void blame_excuse_kill(struct blame *blame, uint32_t host, double since_s);
 void blame_fade(struct blame *blame, double worked_s);
 /* Returns whether the suspect should get no more workers, in a task with so many hosts. */
 bool blame_convicts(const struct blame *blame, const struct suspect *suspect, uint32_t hosts);

@@ -19,5 +19,6 @@ await 300 is_over "$job"
 said 'task memory failed .*for lack of memory; the limit there is 400 MiB'
 said 'Slurm ends the job as OUT_OF_MEMORY even if the task completes'
 said 'step 40 is saved'
+! grep -q 'had [0-9]* failure\|quarantined' "$work/memory.log" || fail "a host is blamed for a lack of memory"
 [ "$(record "$job" Restarts)" = 0 ] || fail "a lack of memory has requeued the job"
 nothing_runs

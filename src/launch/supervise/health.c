@@ -17,6 +17,9 @@
 
 enum { EARLY_STEPS = 20, MOST_EXPLAINED = 65536, KEY_BYTES = RUNDIR_HOST_BYTES + 32 };
 
+/* A keeper's report of a kill for memory comes up to this long before or after the loss. */
+static const double memory_kill_s = 10;
+
 static const char *name_of(const struct place *place)
 {
     return *place->own_name ? place->own_name : place->host.name;
@@ -300,6 +303,26 @@ void health_note_hang(struct health *health, uint32_t member)
     remember(health, key, json_true());
 }
 
+void health_note_memory_kill(struct health *health, uint32_t host)
+{
+    char key[KEY_BYTES];
+    json_t *now = json_real(clock_now_s());
+    snprintf(key, sizeof key, "memory %u", host);
+    remember(health, key, now);
+    json_decref(now);
+    blame_excuse_kill(&health->blame, host, clock_now_s() - memory_kill_s);
+    if (health->blame.used > 0)
+        settle(health);
+}
+
+static bool has_lacked_memory(const struct health *health, const struct place *place)
+{
+    char key[KEY_BYTES];
+    snprintf(key, sizeof key, "memory %u", task_host_index(health->task, place));
+    const json_t *then = json_object_get(health->explained, key);
+    return then && clock_now_s() < json_real_value(then) + memory_kill_s;
+}
+
 void health_note_lost_host(struct health *health, const char *host, const json_t *event)
 {
     accuse(health, host, EVIDENCE_REMARK, event, "it stopped answering");
@@ -363,7 +386,8 @@ void health_note_answer(struct health *health, uint32_t host)
     if (batch_now())
         inherit_all(health, health->absent, &health->task->places->list[host]);
     if (lost.host != host || clock_now_s() > lost.at_s + answer_limit_s ||
-        lost.at_s == before.at_s || health->task->supervisor.stop.is_asked)
+        lost.at_s == before.at_s || health->task->supervisor.stop.is_asked ||
+        has_lacked_memory(health, &health->task->places->list[host]))
         return;
     health->survived_daemon = lost;
     if (before.at_s > 0 && before.host == host && lost.at_s < before.at_s + repeat_limit_s)
@@ -414,6 +438,9 @@ static void take_loss(struct health *health, const json_t *lost)
     if (health->task->settings->has_commands || health->task->supervisor.stop.is_asked ||
         event_number(lost, "rank") < 0 || !has_died || is_explained ||
         (health->task->places->count == 1 && !is_of_gpu))
+        return;
+    const struct place *place = find_place(health->task, event_text(lost, "host"));
+    if (kind != EVIDENCE_FAILURE && place && has_lacked_memory(health, place))
         return;
     json_t *facts = json_copy((json_t *)lost);
     if (is_of_gpu)

@@ -18,8 +18,9 @@ struct health {
         uint32_t taken_slots; /* from that host */
         bool is_enforced;
     } cases[BLAME_SUSPECTS];
-    json_t *absent;    /* stored suspects on hosts that this launcher does not have */
-    json_t *explained; /* the joins, hangs and exceptions that may explain a loss */
+    json_t *absent; /* stored suspects on hosts that this launcher does not have */
+    json_t
+        *explained; /* the joins, hangs, exceptions and kills for memory that may explain a loss */
     struct lost_daemon {
         uint32_t host;
         double at_s;                /* 0: none */
@@ -40,6 +41,8 @@ void health_see_event(struct health *health, const json_t *event);
 void health_acquit(struct health *health);
 /* Drops the evidence against each host that is marked. */
 void health_release(struct health *health, const bool *is_marked);
+/* A kill for memory is the job's doing, so the kills of that moment count against no host. */
+void health_note_memory_kill(struct health *health, uint32_t host);
 /* The next loss of this member will count as a hang. */
 void health_note_hang(struct health *health, uint32_t member);
 /* Counts a little against a host that has stopped answering. `event` has the step, or is NULL. */

@@ -74,6 +74,12 @@ static void note_failure(void *context, uint32_t host)
     }
 }
 
+static void note_memory_kill(struct supervision *s, uint32_t host, int64_t limit_mib)
+{
+    cause_take_memory_kill(&s->cause, host, limit_mib);
+    health_note_memory_kill(&s->health, host);
+}
+
 static void note_programs(struct supervision *s, uint32_t host, const json_t *message)
 {
     bool is_of_standby = event_number(message, "start") == s->standby.start;
@@ -188,7 +194,7 @@ static void take_message(void *context, uint32_t host, const json_t *message)
     else if (json_object_get(message, "activity"))
         monitor_note_activity(&s->monitor, (enum activity)event_number(message, "activity"));
     else if (json_object_get(message, "memory_kill"))
-        cause_take_memory_kill(&s->cause, host, event_number(message, "memory_kill"));
+        note_memory_kill(s, host, event_number(message, "memory_kill"));
     else if (json_object_get(message, "works"))
         task_tell_type(&s->task, SUPERVISOR_WORK_SEEN);
     else if (json_object_get(message, "job_step"))

@@ -74,6 +74,18 @@ START_TEST(evicts_only_a_host_that_stands_out)
 }
 END_TEST
 
+START_TEST(blames_no_host_for_kills_for_memory)
+{
+    ck_assert(!convicts(EVIDENCE_FAILURE, 2, BLAME_WHOLE_HOST, 0));
+    for (int step = 1; step < 10; step++) {
+        ck_assert(!convicts(EVIDENCE_EARLY_KILL, 1, BLAME_WHOLE_HOST, step));
+        for (uint32_t report = 0; report < 4; report++)
+            blame_excuse_kill(&blame, 1 + report % 2, 0);
+    }
+    ck_assert(convicts(EVIDENCE_FAILURE, 2, BLAME_WHOLE_HOST, 10));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core_blame");
@@ -84,6 +96,7 @@ int main(void)
     tcase_add_test(tests, blames_nobody_for_a_deadly_subtask);
     tcase_add_test(tests, asks_another_host_before_a_subtask_is_deadly);
     tcase_add_test(tests, evicts_only_a_host_that_stands_out);
+    tcase_add_test(tests, blames_no_host_for_kills_for_memory);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
