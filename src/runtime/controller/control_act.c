@@ -49,9 +49,11 @@ static void tell_steps_lost(struct onward *ow, const struct controller_action *a
         snprintf(limit, sizeof limit,
                  "; the shards outlast the loss of %d host%s at once (--host-failures)", (int)hosts,
                  hosts == 1 ? "" : "s");
+    else if (has_set && ow->options.host_failures <= 0)
+        snprintf(limit, sizeof limit, "; --host-failures 1 makes a copy after each step");
     control_tell(ow, MESSAGE(STEPS_LOST, "%s %u %s %lld %s",
                              control_knows_reached_step(ow) ? "" : "at least ", action->count,
-                             limit[0] && action->step > 0 ? "the checkpoint of " : "",
+                             limit[0] && !has_set && action->step > 0 ? "the checkpoint of " : "",
                              (long long)action->step, limit));
 }
 
