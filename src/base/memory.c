@@ -139,6 +139,14 @@ uint64_t memory_available_bytes(const char *root)
     return memory_look(root, 0).available_bytes;
 }
 
+uint64_t memory_returned_bytes(void)
+{
+    uint64_t most_kib = 0, now_kib = UINT64_MAX;
+    read_number("/proc/self/status", "VmHWM", &most_kib);
+    read_number("/proc/self/status", "VmRSS", &now_kib);
+    return most_kib > now_kib ? (most_kib - now_kib) * 1024 : 0;
+}
+
 uint64_t memory_count_kills(void)
 {
     uint64_t count = 0;

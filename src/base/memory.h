@@ -22,6 +22,8 @@ struct memory_use {
 };
 /* Looks at the control groups of a process. If pid is 0 or has ended, the caller's count. */
 struct memory_use memory_look(const char *root, pid_t pid);
+/* Returns by how much this process is smaller than at its largest. */
+uint64_t memory_returned_bytes(void);
 /* Returns how many processes the kernel has killed for memory since the host has booted. */
 uint64_t memory_count_kills(void);
 

@@ -267,6 +267,9 @@ static int pass_body(struct onward *ow, struct pass *pass)
     fault_at_phase(ow, INJECT_PHASE_OPEN);
     ow->run.incarnation = pass->opening.incarnation;
     ow->run.number = pass->opening.run_number;
+    /* No lineup takes shards from memory. The split then waits until all have freed theirs. */
+    if (!own_state_is_used(ow))
+        shards_free_held(ow);
     code = transport_split(ow->transport, pass->lineup_rank);
     if (code == ONWARD_OK && pass->opening.move_to_all)
         code = transport_split_movers(ow->transport, !ow->dedicated);

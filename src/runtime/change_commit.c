@@ -86,7 +86,7 @@ void change_commit(struct onward *ow, struct pass *pass)
     take_role(ow, pass);
     if (pass->opening.holds && ow->role.rank >= 0)
         worker_checkpoint_hold(ow);
-    copies_opened(ow, &pass->opening.copy, pass->opening.steps_lost);
+    copies_opened(ow, &pass->opening.copy, pass->opening.steps_lost, before.count == 0);
     delay_opened(ow);
     verify_opened(ow);
     if (pass->change->has_overwritten)

@@ -274,6 +274,7 @@ int change_bring_state(struct onward *ow, struct pass *pass)
 /* A rejected layout is not an error here: the other members learn of it in the agreement. */
 int change_lay_out(struct onward *ow, struct pass *pass)
 {
+    copies_room_yield(ow, &pass->seats, pass->opening.size);
     int code = shards_lay_out(ow, pass->lineup_rank, (int)pass->opening.size);
     if (code == ONWARD_OK)
         code =

@@ -29,7 +29,7 @@ static int take_part(struct onward_options *options, struct rank_processes *proc
     struct retries retries = retries_read(ow->run.path);
     verify_release(ow); /* No second worker has a rank's state, so nothing can be compared. */
     if (!onward_is_controller(ow))
-        host_room_clear(ow);
+        host_room_clear(ow, 0);
     own_state_declare_lent(ow, retries.refused_incarnation); /* A failure ends the task below. */
     if ((onward_is_controller(ow) ? onward_control(ow) : next_await_role(ow)) == ONWARD_STEP) {
         (void)checkpoint_may_thread(); /* This loads HDF5, which would count as a copy's cost. */

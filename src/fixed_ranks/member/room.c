@@ -12,6 +12,7 @@
 #include "runtime/state/host_room.h"
 #include "runtime/state/own_state.h"
 #include "store/copies/local_disk.h"
+#include "store/rundir/script_record.h"
 
 enum { LEAST_DIRTY_BYTES = 16 << 20 };
 /* A plan leaves room for parts that grow by this share, and by so many bytes. */
@@ -66,7 +67,7 @@ static void guess_peak(struct room *room)
 {
     struct memory_use use = look(room);
     if (!room->is_note_a_guess && use.limit_bytes < INT64_MAX)
-        host_room_note_peak(room->ow, (int64_t)use.limit_bytes);
+        script_record_note_peak(room->ow->run.path, (int64_t)use.limit_bytes);
     room->is_note_a_guess = true;
 }
 
@@ -77,7 +78,7 @@ static void note_peak(struct room *room)
     bool has_risen = room->peak_bytes > room->noted_bytes + room->noted_bytes / GROWTH_DIVISOR &&
                      seats_is_first_of_host(&ow->seats, ow->host, ow->role.rank);
     if (room->is_note_a_guess || (has_risen && room->peak_bytes > host_room_read_peak(ow)))
-        host_room_note_peak(ow, room->peak_bytes);
+        script_record_note_peak(ow->run.path, room->peak_bytes);
     room->noted_bytes = has_risen ? room->peak_bytes : room->noted_bytes;
     room->is_note_a_guess = false;
 }
@@ -159,7 +160,8 @@ static uint32_t count_files(const struct room *room)
 
 static struct storage_host measure(struct room *room, struct memory_use *use)
 {
-    struct storage_host host = {count_files(room) * room->own_bytes, 2 * room->others_bytes, {0}};
+    struct storage_host host = {.own_bytes = count_files(room) * room->own_bytes,
+                                .others_bytes = 2 * room->others_bytes};
     *use = look(room);
     host_room_measure(room->ow, use, room->peak_bytes, &host);
     return host;
@@ -189,29 +191,6 @@ static bool add_sizes(struct room *room, const struct team *team)
     return true;
 }
 
-static void tell_plan(const struct room *room, const struct storage_host *host)
-{
-    static const char *const results[STORAGE_PLAN_COUNT] = {
-        [STORAGE_OTHERS_ON_DISK] = "other hosts' copies go to the local disk. A failure still "
-                                   "loses only the steps since the last copy",
-        [STORAGE_ALL_ON_DISK] = "copies go to the local disk. They come less often there, and a "
-                                "failure loses the steps since the last one",
-        [STORAGE_OWN_ONLY] =
-            "no copy goes to another host. A failed host loses the steps since the last checkpoint",
-        [STORAGE_CHECKPOINTS_ONLY] = "onward makes no copies, and writes checkpoints directly. A "
-                                     "failure loses the steps since the last checkpoint"};
-    char text[2 * WARNING_BYTES];
-    int64_t room_bytes = host->room_bytes[STORAGE_LOCAL] > 0 ? host->room_bytes[STORAGE_LOCAL] : 0;
-    if (room->failure.code != ONWARD_OK)
-        snprintf(text, sizeof text, "%.110s, so %s", room->failure.text, results[room->plan]);
-    else
-        snprintf(text, sizeof text,
-                 "%.30s has %.1f GB for copies in %.30s, which need %.1f GB, so %s", room->ow->host,
-                 (double)room_bytes / 1e9, room->ow->options.local_directory,
-                 (double)(host->own_bytes + host->others_bytes) / 1e9, results[room->plan]);
-    onward_warn(room->ow, text);
-}
-
 /* A member objects to a plan with a number that is higher for a lower rank. So the first member
  * that the old plan does not fit says why. */
 bool room_plan(struct room *room, const struct team *team, const struct snapshot *snapshot)
@@ -219,22 +198,18 @@ bool room_plan(struct room *room, const struct team *team, const struct snapshot
     struct onward *ow = room->ow;
     struct memory_use use;
     enum storage_plan before = room->plan;
-    int64_t objections[STORAGE_PLAN_COUNT] = {0}, own = ow->role.size - ow->role.rank;
+    int64_t objections[STORAGE_PLAN_COUNT], own = ow->role.size - ow->role.rank;
     for (uint32_t i = 0; i < room->count; i++)
         room->ranks[i].planned_bytes = snapshot->ranks[i].next_bytes;
     if (!add_sizes(room, team))
         return false;
     struct storage_host host = measure(room, &use);
-    for (enum storage_plan plan = before; plan < STORAGE_CHECKPOINTS_ONLY; plan++)
-        if (!storage_fits(&host, plan) ||
-            (room->failure.code != ONWARD_OK && storage_own_tier(plan) == storage_own_tier(before)))
-            objections[plan] = own;
+    storage_object(&host, before, room->failure.code != ONWARD_OK, own, objections);
     if (!team_max(team, objections, STORAGE_PLAN_COUNT))
         return false;
-    while (objections[room->plan])
-        room->plan++;
+    room->plan = storage_choose(before, objections);
     if (objections[before] == own)
-        tell_plan(room, &host);
+        host_room_tell_plan(ow, &host, room->plan, &room->failure);
     if (room->plan != before)
         copies_follow_plan(ow, room->plan);
     room->is_planned = true;

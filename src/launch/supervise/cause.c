@@ -14,6 +14,7 @@
 #include "launch/follow/failure.h"
 #include "store/checkpoint/flush.h"
 #include "store/rundir/run_file.h"
+#include "store/rundir/script_record.h"
 
 void cause_begin(struct cause *cause)
 {
@@ -60,6 +61,8 @@ void cause_take_memory_kill(struct cause *cause, uint32_t host, int64_t limit_mi
              "%lld MiB",
              task->places->list[host].host.name, (long long)limit_mib);
     task_warn(task, task->result->memory_kill);
+    /* The program may need all of that memory, so later copies must take none of it. */
+    script_record_note_peak(rundir_path(task->settings->rundir), limit_mib << 20);
     if (getenv("SLURM_JOB_ID") && task_host(task, &task->places->list[host])->is_local)
         task_warn(task, "if that process ran in the job's batch step, Slurm ends the job as "
                         "OUT_OF_MEMORY even if the task completes, and no job with `afterok' "

@@ -1,13 +1,17 @@
 /* copies.c - schedules, writes and lists the node-local copies of shards; see copies.h. */
 #include "runtime/state/copies.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "base/idle.h"
 #include "core/cadence.h"
 #include "runtime/member/handle.h"
 #include "runtime/member/marks.h"
+#include "runtime/state/host_room.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
 
@@ -16,15 +20,15 @@
  *
  * The newest set that all workers have written always stays. With several hosts, the newest set
  * that reached the partners stays too, on both sides. Older sets are removed as soon as the workers
- * agree. If a new set does not fit, a checkpoint that is at least as new replaces the kept sets. */
+ * agree. Once no copies fit any more, a checkpoint that is at least as new replaces the kept sets.
+ */
 
 struct copies_agreement {
     int64_t interval;     /* steps to the next copy */
     bool newest_is_whole; /* every worker wrote its newest copy */
     bool flight_ended, flight_is_whole;
-    bool lacks_room;    /* some worker had no room for its newest copy */
-    int64_t saved_step; /* newest checkpoint that all workers know of; -1: none */
-    uint64_t bytes;     /* of the largest part */
+    bool wants_plan;
+    uint64_t bytes; /* of the largest part */
     struct cadence_sample sample;
 };
 
@@ -33,7 +37,7 @@ enum { FLIGHT_TRIES = 3 };
 
 static bool is_large(const struct onward *ow)
 {
-    return own_state_loan(ow) && own_state_loan(ow)->is_large;
+    return own_state_loan(ow) ? own_state_loan(ow)->is_large : ow->state->copies.room.is_large;
 }
 
 static void prune(const struct onward *ow, saved_is_old *is_old, void *context)
@@ -48,7 +52,8 @@ static bool is_of_epoch(const struct onward *ow, const struct copy_id *id)
 }
 
 /* A lineup that has gone back may have reached only some hosts of a newer set. The next start may
- * reach all, so that set stays until the lineup has caught up. A rank's own state lacks the room.
+ * reach all, so that set stays until the lineup has caught up. A rank's own state lacks the room,
+ * and so does a large one.
  */
 static bool is_of_epoch_before(void *context, const struct saved_file *file)
 {
@@ -57,7 +62,7 @@ static bool is_of_epoch_before(void *context, const struct saved_file *file)
     if (!copy_is_before(id, ow->run.incarnation, ow->role.epoch))
         return false;
     bool stays = copy_is_ahead(id, ow->run.incarnation, ow->complete_step) &&
-                 !file->is_unfinished && !own_state_is_used(ow);
+                 !file->is_unfinished && !own_state_is_used(ow) && !is_large(ow);
     ow->state->copies.has_newer_set |= stays;
     return !stays;
 }
@@ -121,20 +126,16 @@ static void remove_those_saved(struct onward *ow, int64_t saved_step)
 }
 
 /* Removes dispensable sets before a new copy is written. */
-static void copies_make_room(struct onward *ow, const struct copies_agreement *agreed)
+static void copies_make_room(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
     /* The set that this epoch began from may not have reached the partners. A host that is lost
      * now then needs the set before. */
-    bool may_trim = own_state_is_used(ow) || flight_is_needless(&copies->flight);
-    if (!agreed->lacks_room && (copies->cadence.failures > 0 || !may_trim))
+    bool may_trim = own_state_is_used(ow) || is_large(ow) || flight_is_needless(&copies->flight);
+    if (copies->cadence.failures > 0 || !may_trim)
         return;
-    if (agreed->lacks_room) {
-        remove_those_before(ow, agreed->saved_step);
-        remove_those_saved(ow, agreed->saved_step);
-    } else if (!copies->is_trimmed && copies->from.shard_count > 0) {
+    if (!copies->is_trimmed && copies->from.shard_count > 0)
         remove_those_before(ow, -1);
-    }
     copies->is_trimmed = true;
 }
 
@@ -231,7 +232,24 @@ static void recall_failures(struct onward *ow)
     ow->state->copies.observed_since_ns = clock_ns() - 1000 * seen.observed_us;
 }
 
-void copies_opened(struct onward *ow, const struct copy_id *from, int64_t steps_lost)
+/* A task that has only one host uses the option for its copies after each step. */
+static void check_host_failures(struct onward *ow)
+{
+    struct copies *copies = &ow->state->copies;
+    char text[WARNING_BYTES];
+    int64_t failures = copies->cadence.failures;
+    uint32_t hosts = copies->flight.to_count;
+    if (hosts >= failures || (hosts == 0 && !strchr(ow->options.hosts, ',')))
+        return;
+    snprintf(text, sizeof text,
+             "--host-failures %d does not hold: the copies reach %u other host%s, expected %d. Run "
+             "on %d hosts%s",
+             (int)failures, hosts, hosts == 1 ? "" : "s", (int)failures, (int)failures + 1,
+             own_state_is_used(ow) ? "" : ", or let --spares start a process on each free host");
+    worker_note_warning(ow, text);
+}
+
+void copies_opened(struct onward *ow, const struct copy_id *from, int64_t steps_lost, bool is_first)
 {
     int64_t saved_step = ow->state->copies.saved_step;
     /* Forget a checkpoint newer than complete_step: the change could not restore it. */
@@ -245,7 +263,7 @@ void copies_opened(struct onward *ow, const struct copy_id *from, int64_t steps_
                                         .settle_step = INT64_MAX,
                                         .cost_ns = ow->state->copies.cost_ns,
                                         .measured_ns = ow->state->copies.measured_ns,
-                                        .room_told = ow->state->copies.room_told,
+                                        .room = ow->state->copies.room,
                                         .flight = ow->state->copies.flight,
                                         .cadence = first_cadence(ow),
                                         .saved_step = is_usable ? saved_step : -1};
@@ -255,6 +273,9 @@ void copies_opened(struct onward *ow, const struct copy_id *from, int64_t steps_
     }
     unread_forget(ow);
     flight_opened(ow);
+    copies_room_opened(ow);
+    if (is_first && ow->role.rank == 0)
+        check_host_failures(ow);
     ow->state->copies.times.processor_ns = partner_processor_ns(flight_partner(ow));
     plan_next(ow);
     mark_counted_limit(ow, -1);
@@ -284,21 +305,6 @@ static int64_t wanted_interval(const struct onward *ow)
     int64_t longest = own_state_longest_interval(ow, copies->times.step_ns);
     interval = interval < longest ? interval : longest;
     return interval < MAX_INTERVAL ? interval : MAX_INTERVAL;
-}
-
-/* Warns, once, that two sets do not fit. The text names no step or worker, so it is the same for
- * all workers of a host. */
-static void tell_want_of_room(struct onward *ow)
-{
-    char text[WARNING_BYTES];
-    if (ow->state->copies.room_told)
-        return;
-    ow->state->copies.room_told = true;
-    snprintf(text, sizeof text,
-             "%.120s: No space left for two copies of each part: a new one is written only once "
-             "a checkpoint is as new as the one before",
-             ow->options.local_directory);
-    worker_warn(ow, text);
 }
 
 /* A rank's own state has COST_DIVISOR's limit for all of its work. Removing and sending a copy take
@@ -346,6 +352,21 @@ struct storing {
     _Atomic uint64_t bytes;
 };
 
+static int write_in_tier(const struct onward *ow, enum storage_tier tier, const struct copy_id *id,
+                         const struct checkpoint_array *arrays, uint64_t *bytes,
+                         struct error *error)
+{
+    char buffer[PATH_MAX], path[PATH_MAX];
+    struct saved_place local = handle_place(ow), place = host_room_place(ow, tier, buffer);
+    int code = tier == STORAGE_LOCAL ? ONWARD_OK : host_room_make(ow, tier, path, error);
+    if (code == ONWARD_OK && !copy_has_room(&place, shards_copy_bytes(ow)))
+        code = error_set(error, ONWARD_ERR_NO_SPACE, "%.60s has no space left in %.160s", ow->host,
+                         place.directory);
+    return code == ONWARD_OK
+               ? copy_write_in(&local, &place, id, arrays, ow->array_count, bytes, error)
+               : code;
+}
+
 static int store_copy(void *context, uint32_t part, struct error *error)
 {
     struct storing *storing = context;
@@ -358,9 +379,8 @@ static int store_copy(void *context, uint32_t part, struct error *error)
                    ? copy_adopt(&place, &id, shard.arrays, &shard.loan->file, &bytes, error)
                    : ONWARD_ERR_ARGUMENT;
     if (code == ONWARD_ERR_ARGUMENT)
-        code = copy_has_room(&place, shards_copy_bytes(ow))
-                   ? copy_write(&place, &id, shard.arrays, ow->array_count, &bytes, error)
-                   : ONWARD_ERR_NO_SPACE;
+        code = write_in_tier(ow, storage_own_tier(ow->state->copies.room.plan), &id, shard.arrays,
+                             &bytes, error);
     storing->bytes += bytes;
     return code;
 }
@@ -383,9 +403,8 @@ static void write_copy(struct onward *ow)
     copies->written_step = code == ONWARD_OK ? ow->complete_step : -1;
     bool is_news = code != ONWARD_OK && !copies->has_failed;
     copies->has_failed = code != ONWARD_OK;
-    copies->lacks_room = code == ONWARD_ERR_NO_SPACE;
-    if (copies->lacks_room)
-        tell_want_of_room(ow);
+    if (code == ONWARD_ERR_NO_SPACE && !own_state_loan(ow)) /* The next plan reports it. */
+        copies->room.failure = error;
     else if (is_news)
         worker_warn(ow, error.text);
 }
@@ -401,8 +420,7 @@ static bool agree(struct onward *ow, struct copies_agreement *agreed)
                         copies->has_failed,
                         is_under_way,
                         copies->flight.has_failed || copies->flight.lacks_partner,
-                        copies->lacks_room,
-                        -copies->saved_step,
+                        copies_room_wants_plan(ow),
                         (int64_t)shards_copy_bytes(ow),
                         times->step_ns,
                         times->work_ns + partner_processor_ns(partner) - times->processor_ns,
@@ -416,14 +434,13 @@ static bool agree(struct onward *ow, struct copies_agreement *agreed)
                                         .newest_is_whole = !values[1],
                                         .flight_ended = !values[2],
                                         .flight_is_whole = !values[3],
-                                        .lacks_room = values[4] != 0,
-                                        .saved_step = -values[5],
-                                        .bytes = (uint64_t)values[6]};
+                                        .wants_plan = values[4] != 0,
+                                        .bytes = (uint64_t)values[5]};
     agreed->sample =
-        (struct cadence_sample){.step_ns = values[7],
-                                .work_ns = values[8],
-                                .transfer_ns = values[9],
-                                .waited_ns = values[10],
+        (struct cadence_sample){.step_ns = values[6],
+                                .work_ns = values[7],
+                                .transfer_ns = values[8],
+                                .waited_ns = values[9],
                                 .is_under_way = !agreed->flight_ended,
                                 .has_failed = !agreed->newest_is_whole || !agreed->flight_is_whole};
     return true;
@@ -462,8 +479,16 @@ static void write_set(struct onward *ow, struct copies_agreement *agreed)
 {
     struct copies *copies = &ow->state->copies;
     const struct copy_id id = own_id(ow, 0);
-    copies_make_room(ow, agreed);
+    if (agreed->wants_plan && !copies_room_plan(ow))
+        return;
+    copies_make_room(ow);
     copies->interval = agreed->interval;
+    /* A host has room for two large sets, which are the one that has arrived and the one under way.
+     */
+    if (!own_state_loan(ow) && (copies->is_off || (is_large(ow) && copies->flight.step >= 0))) {
+        plan_next(ow);
+        return;
+    }
     write_copy(ow);
     flight_begin(ow, &id, agreed->bytes);
     /* Once any worker begins the next step, a killed process must find all copies written. */
@@ -603,17 +628,19 @@ static int64_t hold_ns(int64_t write_ns)
 }
 
 /* The agreements do not track this copy, so the next copies_settle removes it unless a regular copy
- * has the same step. */
+ * has the same step. A host without any room writes it into the run directory. */
 int copies_write_extra(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
-    struct saved_place place = handle_place(ow);
     struct copy_id id = own_id(ow, 0);
     struct error error = {0};
     if (!shards_any(ow) || copies->whole_step == id.step || copies->written_step == id.step ||
         copies->saved_step == id.step)
         return ONWARD_OK;
-    int code = copy_write(&place, &id, ow->arrays, ow->array_count, &copies->bytes, &error);
+    int code = ONWARD_ERR_NO_SPACE;
+    for (enum storage_tier tier = copies_room_find_extra(ow);
+         tier < STORAGE_TIER_COUNT && code != ONWARD_OK; tier++)
+        code = write_in_tier(ow, tier, &id, ow->arrays, &copies->bytes, &error);
     if (code == ONWARD_OK)
         copies->written_step = id.step;
     else
@@ -660,6 +687,14 @@ void copies_note_saved(struct onward *ow, int64_t step)
     }
 }
 
+/* A batch system may have emptied the local disk, and left the links to it. */
+static bool is_gone(const struct saved_place *place, const struct saved_file *file)
+{
+    char path[PATH_MAX];
+    return saved_path(place, file->name, path, NULL) == ONWARD_OK && access(path, F_OK) != 0 &&
+           errno == ENOENT;
+}
+
 void copies_find(struct onward *ow, struct copy_id **ids, uint32_t *count)
 {
     struct saved_place place = handle_place(ow);
@@ -679,7 +714,7 @@ void copies_find(struct onward *ow, struct copy_id **ids, uint32_t *count)
     *ids = shards_any(ow) ? calloc((size_t)list.count + 1, sizeof **ids) : NULL;
     *count = 0;
     for (uint32_t i = 0; *ids && i < list.count; i++) {
-        if (own_state_refuses(ow, list.files[i].id.incarnation))
+        if (own_state_refuses(ow, list.files[i].id.incarnation) || is_gone(&place, &list.files[i]))
             continue;
         (*ids)[*count] = list.files[i].id;
         (*ids)[(*count)++].is_unread = unread_has_copy(ow, &list.files[i].id);

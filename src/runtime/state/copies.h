@@ -5,19 +5,21 @@
  *
  * Before writing, the workers agree on an interval that keeps the cost small. Afterwards they check
  * together whether every copy was written and has reached the next host. Only then are older sets
- * removed, so one complete set always exists. Slow transfers can keep more than two sets alive.
+ * removed, so one complete set always exists. Slow transfers can keep more than two small sets
+ * alive.
  *
  * If core/cadence.h says so, a set follows each step instead. Its transfer overlaps the next step,
  * and the workers then wait for its end. A step counts only once its set has arrived.
  *
- * Sets of earlier epochs stay until this epoch has a complete set, or room runs out. If two sets do
- * not fit, the old set is removed once a checkpoint is at least as new. */
+ * Sets of earlier epochs stay until this epoch has a complete set, or room runs out. copies_room.h
+ * decides whether the sets lie in memory, on the local disk, or nowhere. */
 #ifndef RUNTIME_COPIES_H
 #define RUNTIME_COPIES_H
 
 #include "core/cadence.h"
 #include "runtime/member/handle.h"
 #include "runtime/state/copies_flight.h"
+#include "runtime/state/copies_room.h"
 #include "store/checkpoint/copy.h"
 
 /* This worker's measurements since the newest set was due. */
@@ -41,8 +43,6 @@ struct copies {
     int64_t newest_step;  /* the newest copy, until all workers agree on it; -1: none */
     int64_t written_step; /* the newest copy, also an extra one, until then; -1: none */
     bool has_failed;      /* this worker could not write its newest copy */
-    bool lacks_room;      /* that write failed for lack of room */
-    bool room_told;       /* the warning about room was sent */
     int64_t settle_step;  /* when the workers next agree on the newest copy's outcome */
     int64_t settle_wait;
     struct copy_id from;          /* the set that the epoch began from; shard_count 0: none */
@@ -60,6 +60,7 @@ struct copies {
     uint64_t bytes;     /* of this worker's copies in one set */
     int64_t saved_step; /* step of the newest commit that this worker knows of; or -1 */
     struct flight flight;
+    struct copies_room room;
     struct cadence cadence;
     struct copies_times times;
     int64_t ordered_step;  /* step of the copy for a planned change; -1: none */
@@ -67,8 +68,10 @@ struct copies {
 };
 
 /* Call this when an epoch opens with the state of complete_step. `from` is the set that supplied
- * the state. The field shard_count is 0 if the state did not come from copies. */
-void copies_opened(struct onward *ow, const struct copy_id *from, int64_t steps_lost);
+ * the state. The field shard_count is 0 if the state did not come from copies. is_first marks this
+ * member's first epoch. */
+void copies_opened(struct onward *ow, const struct copy_id *from, int64_t steps_lost,
+                   bool is_first);
 /* Writes this worker's copy if one is due, and removes obsolete sets. All workers call this between
  * steps. Returns true if they must wait for a transfer, and call again. Check transport_loss_seen
  * afterwards. */

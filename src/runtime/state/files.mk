@@ -5,6 +5,8 @@ libruntime_la_SOURCES += \
 	src/runtime/state/copies_bring.c \
 	src/runtime/state/copies_flight.c \
 	src/runtime/state/copies_flight.h \
+	src/runtime/state/copies_room.c \
+	src/runtime/state/copies_room.h \
 	src/runtime/state/held.c \
 	src/runtime/state/held.h \
 	src/runtime/state/host_room.c \

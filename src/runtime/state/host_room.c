@@ -15,16 +15,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/file_head.h"
+#include "runtime/member/messages.h"
 #include "store/copies/local_disk.h"
 #include "store/copies/local_strays.h"
 #include "store/io/file.h"
+#include "store/rundir/script_record.h"
 
 /* Other programs write to the local disk too, so copies leave a part of its free space alone. */
 enum { DISK_RESERVE_DIVISOR = 5 };
 enum { MOVED_PIECE_BYTES = 64 << 20 };
-/* Without a note, a script counts as so many times as large as what is restored. */
-enum { ASSUMED_PEAK_FACTOR = 3 };
 
 static int64_t bounded(uint64_t bytes)
 {
@@ -33,22 +32,7 @@ static int64_t bounded(uint64_t bytes)
 
 int64_t host_room_read_peak(const struct onward *ow)
 {
-    char path[PATH_MAX], text[32] = "";
-    if (file_join(path, sizeof path, ow->run.path, "script/memory", NULL) == ONWARD_OK)
-        file_head(path, text, sizeof text);
-    return bounded(strtoull(text, NULL, 10));
-}
-
-void host_room_note_peak(const struct onward *ow, int64_t peak_bytes)
-{
-    char path[PATH_MAX], temporary[PATH_MAX];
-    int fd;
-    if (file_join(path, sizeof path, ow->run.path, "script/memory", NULL) != ONWARD_OK ||
-        file_temporary(path, temporary, sizeof temporary, &fd, NULL) != ONWARD_OK)
-        return;
-    bool is_written = dprintf(fd, "%" PRId64 "\n", peak_bytes) > 0;
-    if (close(fd) != 0 || !is_written || rename(temporary, path) != 0)
-        unlink(temporary);
+    return bounded(script_record_peak_bytes(ow->run.path));
 }
 
 struct saved_place host_room_place(const struct onward *ow, enum storage_tier tier, char *buffer)
@@ -86,18 +70,45 @@ void host_room_measure(const struct onward *ow, const struct memory_use *use, in
     for (enum storage_tier tier = STORAGE_LOCAL; tier < STORAGE_NOWHERE; tier++) {
         struct saved_place place = host_room_place(ow, tier, NULL);
         int64_t *room = &host->room_bytes[tier];
-        *room = 0;
+        *room = host->held_bytes[tier] = 0;
         if (!place.directory)
             continue;
         uint64_t held = saved_bytes(&place);
+        host->held_bytes[tier] = bounded(held);
         *room = local_free_bytes(place.directory) + bounded(held);
         *room -= tier == STORAGE_DISK ? *room / DISK_RESERVE_DIVISOR : 0;
         /* The copies of an earlier job count against another control group. */
         int64_t memory = host_room_free_memory(use, peak_bytes) +
                          bounded(held < use->shared_bytes ? held : use->shared_bytes);
+        if (memory < STORAGE_SMALL_BYTES && use->available_bytes >= STORAGE_SMALL_BYTES)
+            memory = STORAGE_SMALL_BYTES;
         if (memory < *room && local_is_in_memory(place.directory))
             *room = memory;
     }
+}
+
+void host_room_tell_plan(struct onward *ow, const struct storage_host *host, enum storage_plan plan,
+                         const struct error *failure)
+{
+    static const char *const results[STORAGE_PLAN_COUNT] = {
+        [STORAGE_OTHERS_ON_DISK] = "other hosts' copies go to the local disk. A failure still "
+                                   "loses only the steps since the last copy",
+        [STORAGE_ALL_ON_DISK] = "copies go to the local disk. They come less often there, and a "
+                                "failure loses the steps since the last one",
+        [STORAGE_OWN_ONLY] =
+            "no copy goes to another host. A failed host loses the steps since the last checkpoint",
+        [STORAGE_CHECKPOINTS_ONLY] = "onward makes no copies, and writes checkpoints directly. A "
+                                     "failure loses the steps since the last checkpoint"};
+    char text[2 * WARNING_BYTES];
+    int64_t room_bytes = host->room_bytes[STORAGE_LOCAL] > 0 ? host->room_bytes[STORAGE_LOCAL] : 0;
+    if (failure->code != ONWARD_OK)
+        snprintf(text, sizeof text, "%.110s, so %s", failure->text, results[plan]);
+    else
+        snprintf(text, sizeof text,
+                 "%.30s has %.3g GB for copies in %.30s, which need %.3g GB, so %s", ow->host,
+                 (double)room_bytes / 1e9, ow->options.local_directory,
+                 (double)(host->own_bytes + host->others_bytes) / 1e9, results[plan]);
+    onward_warn(ow, text);
 }
 
 static bool copy_bytes(int from, int to)
@@ -129,16 +140,14 @@ static void move_copy(const char *path, const char *target)
         close(from);
 }
 
-void host_room_clear(const struct onward *ow)
+bool host_room_move_to_disk(const struct onward *ow)
 {
     char path[PATH_MAX], target[PATH_MAX];
     struct saved_place local = handle_place(ow), disk = host_room_place(ow, STORAGE_DISK, NULL);
-    struct memory_use use = memory_look("", 0);
     struct saved_list list;
     if (!disk.directory || !local_is_in_memory(local.directory) ||
-        local_is_in_memory(disk.directory) ||
-        host_room_free_memory(&use, host_room_read_peak(ow)) >= 0)
-        return;
+        local_is_in_memory(disk.directory))
+        return false;
     saved_list(&local, SAVED_COPIES, &list, NULL);
     for (uint32_t i = 0; i < list.count; i++)
         if (host_room_make(ow, STORAGE_DISK, target, NULL) == ONWARD_OK &&
@@ -146,6 +155,15 @@ void host_room_clear(const struct onward *ow)
             saved_path(&disk, list.files[i].name, target, NULL) == ONWARD_OK)
             move_copy(path, target);
     free(list.files);
+    return true;
+}
+
+void host_room_clear(const struct onward *ow, int64_t peak_bytes)
+{
+    struct memory_use use = memory_look("", 0);
+    int64_t noted_bytes = host_room_read_peak(ow);
+    if (host_room_free_memory(&use, noted_bytes > peak_bytes ? noted_bytes : peak_bytes) < 0)
+        host_room_move_to_disk(ow);
 }
 
 int host_room_open_unnamed(const struct onward *ow, enum storage_tier tier, struct error *error)
@@ -173,7 +191,7 @@ int host_room_open_scratch(const struct onward *ow, uint64_t bytes, uint64_t hos
     struct error problem = {0};
     int64_t peak_bytes = host_room_read_peak(ow);
     if (peak_bytes == 0)
-        peak_bytes = bounded(use.private_bytes + ASSUMED_PEAK_FACTOR * host_bytes);
+        peak_bytes = bounded(use.private_bytes + HOST_ROOM_PEAK_FACTOR * host_bytes);
     bool fits = host_room_free_memory(&use, peak_bytes) >= bounded(host_bytes);
     for (enum storage_tier tier = fits ? STORAGE_LOCAL : STORAGE_DISK; tier <= STORAGE_NOWHERE;
          tier++) {

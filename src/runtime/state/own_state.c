@@ -193,20 +193,60 @@ static int lack_memory(uint64_t size, struct error *error)
                      (unsigned long long)size);
 }
 
-static int resize(struct array_part *part, uint64_t size, struct error *error)
+/* Moves the part into a scratch file. The kernel can drop the pages of such a file on a disk. */
+static int map_scratch(struct onward *ow, struct array_part *part, uint64_t size,
+                       struct error *error)
 {
+    int fd = host_room_open_scratch(ow, size, size * ow->state->own.ranks_on_host, error);
+    if (fd < 0)
+        return ONWARD_ERR_MEMORY;
+    void *data = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    close(fd);
+    if (data == MAP_FAILED)
+        return lack_memory(size, error);
+    if (part->elements > 0)
+        memcpy(data, part->data, part->elements);
+    shards_free_data(part);
+    part->data = data;
+    part->mapped_bytes = size;
+    return ONWARD_OK;
+}
+
+/* Returns whether each rank of this host can have so many bytes more, beside the program's peak. */
+static bool has_memory(const struct onward *ow, uint64_t size)
+{
+    int64_t host_bytes = (int64_t)(size * ow->state->own.ranks_on_host);
+    if (host_bytes < STORAGE_SMALL_BYTES)
+        return true;
+    struct memory_use use = memory_look("", 0);
+    int64_t peak_bytes =
+        (int64_t)(use.private_bytes + memory_returned_bytes() * ow->state->own.ranks_on_host);
+    int64_t noted_bytes = host_room_read_peak(ow);
+    return host_room_free_memory(&use, peak_bytes > noted_bytes ? peak_bytes : noted_bytes) >=
+           host_bytes;
+}
+
+static int resize(struct onward *ow, struct array_part *part, uint64_t size)
+{
+    if (part->mapped_bytes > 0 || !has_memory(ow, size))
+        return map_scratch(ow, part, size, &ow->error);
     void *data = realloc(part->data, size);
     if (!data)
-        return lack_memory(size, error);
+        return lack_memory(size, &ow->error);
     part->data = data;
     return ONWARD_OK;
 }
 
+/* A restore had to guess the program's size, so the first filling chooses the part's place again.
+ */
 void own_state_begin(struct onward *ow)
 {
     struct own_state *own = &ow->state->own;
     own->begin_ns = clock_ns();
-    own->room_bytes = own->room_bytes > 0 ? own->room_bytes : held(ow)->elements;
+    if (own->room_bytes == 0 && held(ow)->mapped_bytes > 0)
+        shards_free_data(held(ow));
+    else if (own->room_bytes == 0)
+        own->room_bytes = held(ow)->elements;
     held(ow)->elements = 0;
 }
 
@@ -216,7 +256,7 @@ int own_state_add(struct onward *ow, const void *bytes, uint64_t size)
     struct array_part *part = held(ow);
     uint64_t needed = part->elements + size;
     if (needed > own->room_bytes) {
-        if (resize(part, needed + needed / 4, &ow->error) != ONWARD_OK)
+        if (resize(ow, part, needed + needed / 4) != ONWARD_OK)
             return ONWARD_ERR_MEMORY;
         own->room_bytes = needed + needed / 4;
     }
@@ -321,10 +361,14 @@ int own_state_expect(struct onward *ow, struct own_part *part, uint64_t size, st
         int fd = host_room_open_scratch(ow, size, size * own->ranks_on_host, error);
         return fd < 0 ? ONWARD_ERR_MEMORY : map(part, fd, 0, size, PROT_READ | PROT_WRITE, error);
     }
-    if (!(part->incoming = pages_allocate(size)))
+    shards_free_data(buffer);
+    buffer->elements = 0;
+    if (has_memory(ow, (1 + HOST_ROOM_PEAK_FACTOR) * size))
+        buffer->data = pages_allocate(size);
+    else if (map_scratch(ow, buffer, size, error) != ONWARD_OK)
+        return ONWARD_ERR_MEMORY;
+    if (!(part->incoming = buffer->data))
         return lack_memory(size, error);
-    free(buffer->data);
-    buffer->data = part->incoming;
     buffer->elements = size;
     return ONWARD_OK;
 }

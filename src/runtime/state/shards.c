@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "runtime/state/state.h"
 #include "store/checkpoint/slab.h"
@@ -181,10 +182,20 @@ void shards_want(const struct onward *ow, uint32_t index, struct checkpoint_arra
     array->slab_count = part ? part->slab_count : 0;
 }
 
+void shards_free_data(struct array_part *part)
+{
+    if (part->mapped_bytes > 0)
+        munmap(part->data, part->mapped_bytes);
+    else
+        free(part->data);
+    part->data = NULL;
+    part->mapped_bytes = 0;
+}
+
 static void drop(struct array_part **part)
 {
     if (*part)
-        free((*part)->data);
+        shards_free_data(*part);
     free(*part);
     *part = NULL;
 }
@@ -211,6 +222,12 @@ void shards_commit(struct onward *ow)
     for (uint32_t i = 0; i < ow->array_count; i++)
         if (ow->arrays[i].sharded)
             take_incoming(ow, i);
+}
+
+void shards_free_held(struct onward *ow)
+{
+    shards_drop(ow);
+    shards_commit(ow);
 }
 
 int shards_replace(struct onward *ow, uint32_t index, int rank, int size)

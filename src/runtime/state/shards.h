@@ -1,7 +1,7 @@
 /* shards.h - this worker's parts of the sharded arrays.
  *
- * A change of the lineup builds the incoming parts beside the held parts. The incoming parts
- * replace them once all members agree. */
+ * A change of the lineup frees the held parts, and then builds the incoming parts. These become the
+ * held parts once all members agree. */
 #ifndef RUNTIME_SHARDS_H
 #define RUNTIME_SHARDS_H
 
@@ -12,8 +12,11 @@ struct array_part {
     uint32_t slab_count;
     struct onward_slab slabs[ONWARD_MAX_SLABS]; /* normalised, none of them empty */
     uint64_t elements;
-    void *data; /* zeros at first; NULL: nothing is to be held */
+    void *data;            /* zeros at first; NULL: nothing is to be held */
+    uint64_t mapped_bytes; /* `data` maps a file of this size; 0: `data` is on the heap */
 };
+
+void shards_free_data(struct array_part *part);
 
 bool shards_any(const struct onward *ow);
 
@@ -34,6 +37,8 @@ void shards_want(const struct onward *ow, uint32_t index, struct checkpoint_arra
  * shards_drop discards the incoming parts instead. */
 void shards_commit(struct onward *ow);
 void shards_drop(struct onward *ow);
+/* Leaves the read-only arrays alone. */
+void shards_free_held(struct onward *ow);
 /* Frees one array's held part, and then allocates another. Errors as for shards_lay_out. */
 int shards_replace(struct onward *ow, uint32_t index, int rank, int size);
 void shards_release(struct onward *ow);

@@ -306,7 +306,11 @@ void state_sizes(const struct onward *ow, uint64_t *replicated_bytes, uint64_t *
 uint64_t state_room(const struct onward *ow)
 {
     uint32_t workers = seats_count_workers(&ow->seats, ow->host);
-    return memory_available_bytes("") / (workers > 0 ? workers : 1);
+    int64_t beside_sets_bytes = shards_any(ow) ? copies_room_free_memory(ow) : 0;
+    uint64_t bytes = !shards_any(ow)         ? memory_available_bytes("")
+                     : beside_sets_bytes > 0 ? (uint64_t)beside_sets_bytes
+                                             : 0;
+    return bytes / (workers > 0 ? workers : 1);
 }
 
 uint64_t state_array_bytes(const struct onward *ow, uint32_t index)

@@ -24,7 +24,8 @@ bool verify_reserve(struct onward *ow)
     uint64_t bytes = state_bytes(ow);
     if (copy->bytes)
         return true;
-    if (bytes < state_room(ow))
+    /* A shard that returns from its neighbour arrives beside the copy and the held part. */
+    if ((shards_any(ow) ? 2 * bytes : bytes) < state_room(ow))
         copy->bytes = pages_allocate(bytes > 0 ? bytes : 1); /* a worker's parts may be empty */
     copy->size = bytes;
     if (!copy->bytes && !ow->verify->room_told) {

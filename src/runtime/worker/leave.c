@@ -15,6 +15,8 @@
 #include "runtime/member/marks.h"
 #include "runtime/member/mpirun_status.h"
 #include "runtime/member/watchdog.h"
+#include "runtime/state/host_room.h"
+#include "runtime/state/shards.h"
 #include "runtime/state/state.h"
 #include "runtime/worker/leave.h"
 #include "runtime/worker/worker.h"
@@ -83,11 +85,16 @@ void leave_forget_handle(void)
 static void remove_copies(struct onward *ow)
 {
     struct saved_place place = handle_place(ow);
+    char buffer[PATH_MAX];
     bool restarts;
     if (!ending_has_state(ow, &restarts))
         return;
     partner_end(flight_partner(ow)); /* otherwise a pending copy could arrive after the removal */
     saved_clear(&place, restarts ? SAVED_COPIES : SAVED_ON_HOST);
+    /* A lost host may have left a copy in the run directory; see copies_write_extra. */
+    place = host_room_place(ow, STORAGE_NOWHERE, buffer);
+    if (ow->role.rank == 0 && shards_any(ow) && place.directory)
+        saved_prune(&place, SAVED_COPIES, NULL, NULL, NULL);
 }
 
 static int end_code(const struct onward *ow)

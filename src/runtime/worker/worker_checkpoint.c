@@ -13,6 +13,8 @@
 #include <stdio.h>
 
 #include "runtime/member/fault.h"
+#include "runtime/state/copies.h"
+#include "runtime/state/host_room.h"
 #include "runtime/state/kept.h"
 #include "runtime/state/own_state.h"
 #include "runtime/state/saving.h"
@@ -186,6 +188,7 @@ struct writing {
     struct checkpoint_id id;
     const struct checkpoint_array *kept_arrays; /* NULL: the shards have their arrays */
     uint32_t array_count;
+    const char *staging_directory;
     struct checkpoint_staged *staged[JOB_STEP_MAX_MEMBER_RANKS];
 };
 
@@ -202,9 +205,20 @@ static int stage_shard(void *context, uint32_t part, struct error *error)
     const struct own_shard shard = find_shard(writing, part);
     if (shard.loan && shard.loan->is_shard) /* The file lies in the run directory already. */
         return ONWARD_ERR_ARGUMENT;
-    return checkpoint_stage_shard(writing->ow->options.local_directory, &writing->id, shard.arrays,
+    return checkpoint_stage_shard(writing->staging_directory, &writing->id, shard.arrays,
                                   writing->array_count, shard.index, shard.count,
                                   &writing->staged[part], error);
+}
+
+/* Returns NULL if the host has no room for a further copy. A script lends its own bytes instead,
+ * and a kept state has reserved its memory. */
+static const char *find_staging_directory(const struct onward *ow)
+{
+    bool is_small =
+        shards_copy_bytes(ow) * seats_count_workers(&ow->seats, ow->host) < STORAGE_SMALL_BYTES;
+    enum storage_tier tier =
+        ow->kept || own_state_loan(ow) || is_small ? STORAGE_LOCAL : copies_room_find_extra(ow);
+    return host_room_place(ow, tier, NULL).directory;
 }
 
 /* Starts saving in the background. Returns false if a copy or the thread cannot be made. */
@@ -213,6 +227,8 @@ static bool begin_saving(struct onward *ow, struct writing *writing)
     struct error error;
     uint32_t count = own_state_shard_count(ow);
     uint64_t bytes = 0;
+    if (!(writing->staging_directory = find_staging_directory(ow)))
+        return false;
     if (own_state_for_each(ow, stage_shard, writing, &error) != ONWARD_OK) {
         for (uint32_t i = 0; i < count; i++)
             checkpoint_free_staged(writing->staged[i]);

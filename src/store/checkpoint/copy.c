@@ -58,17 +58,17 @@ static struct checkpoint_id state_of(const struct saved_place *place, const stru
     return state;
 }
 
-int copy_write(const struct saved_place *place, const struct copy_id *id,
-               const struct checkpoint_array *arrays, uint32_t array_count, uint64_t *bytes,
-               struct error *error)
+int copy_write_in(const struct saved_place *place, const struct saved_place *home,
+                  const struct copy_id *id, const struct checkpoint_array *arrays,
+                  uint32_t array_count, uint64_t *bytes, struct error *error)
 {
     H5_QUIET;
     char directory[PATH_MAX], path[PATH_MAX];
     struct checkpoint_id whole = state_of(place, id);
     struct image image;
-    int code = saved_directory(place, true, directory, error);
+    int code = saved_directory(home, true, directory, error);
     if (code == ONWARD_OK)
-        code = copy_path(place, id, path, error);
+        code = copy_path(home, id, path, error);
     if (code == ONWARD_OK)
         code = image_open(&image, IMAGE_BLOCKS, error);
     if (code != ONWARD_OK)
@@ -78,7 +78,17 @@ int copy_write(const struct saved_place *place, const struct copy_id *id,
     if (code == ONWARD_OK)
         code = save(&image, path, bytes, error);
     image_close(&image);
+    if (code == ONWARD_OK && home->directory != place->directory &&
+        (code = copy_show(place, id, path, error)) != ONWARD_OK)
+        unlink(path);
     return code;
+}
+
+int copy_write(const struct saved_place *place, const struct copy_id *id,
+               const struct checkpoint_array *arrays, uint32_t array_count, uint64_t *bytes,
+               struct error *error)
+{
+    return copy_write_in(place, place, id, arrays, array_count, bytes, error);
 }
 
 int copy_show(const struct saved_place *place, const struct copy_id *id, const char *path,

@@ -25,6 +25,10 @@ bool copy_has_room(const struct saved_place *place, uint64_t bytes);
 int copy_write(const struct saved_place *place, const struct copy_id *id,
                const struct checkpoint_array *arrays, uint32_t array_count, uint64_t *bytes,
                struct error *error);
+/* The same, but the file lies in `home`. If that is another directory, the place gets a link. */
+int copy_write_in(const struct saved_place *place, const struct saved_place *home,
+                  const struct copy_id *id, const struct checkpoint_array *arrays,
+                  uint32_t array_count, uint64_t *bytes, struct error *error);
 /* The same for a file that has the bytes of the only array already (checkpoint_adopt_shard). The
  * file lies in the place or on the local disk, and keeps its name beside the copy's. */
 int copy_adopt(const struct saved_place *place, const struct copy_id *id,

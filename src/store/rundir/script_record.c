@@ -1,8 +1,15 @@
 /* script_record.c - see script_record.h. */
 #include "store/rundir/script_record.h"
 
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/file_head.h"
+#include "store/io/file.h"
 #include "store/rundir/run_file.h"
 
 enum { MOST_UNSAVED = 64 };
@@ -54,4 +61,26 @@ int script_record_add_unsaved(const char *run, const char *text, struct error *e
 int script_record_add_own_restart(const char *run, struct error *error)
 {
     return save(run, script_record_unsaved(run), script_record_own_restarts(run) + 1, error);
+}
+
+uint64_t script_record_peak_bytes(const char *run)
+{
+    char path[PATH_MAX], text[32] = "";
+    if (file_join(path, sizeof path, run, "script/memory", NULL) == ONWARD_OK)
+        file_head(path, text, sizeof text);
+    return strtoull(text, NULL, 10);
+}
+
+void script_record_note_peak(const char *run, int64_t peak_bytes)
+{
+    char path[PATH_MAX], temporary[PATH_MAX];
+    int fd;
+    if (file_join(path, sizeof path, run, "script", NULL) != ONWARD_OK ||
+        file_make_directories(path, NULL) != ONWARD_OK ||
+        file_join(path, sizeof path, run, "script/memory", NULL) != ONWARD_OK ||
+        file_temporary(path, temporary, sizeof temporary, &fd, NULL) != ONWARD_OK)
+        return;
+    bool is_written = dprintf(fd, "%" PRId64 "\n", peak_bytes) > 0;
+    if (close(fd) != 0 || !is_written || rename(temporary, path) != 0)
+        unlink(temporary);
 }

@@ -16,4 +16,10 @@ int script_record_add_unsaved(const char *run, const char *text, struct error *e
 int64_t script_record_own_restarts(const char *run);
 int script_record_add_own_restart(const char *run, struct error *error);
 
+/* script/memory has the most bytes that the processes of a host have needed, in a task of any kind.
+ * Returns 0 without that note. */
+uint64_t script_record_peak_bytes(const char *run);
+/* A note that cannot be written only makes the next start less careful. */
+void script_record_note_peak(const char *run, int64_t peak_bytes);
+
 #endif

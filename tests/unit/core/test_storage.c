@@ -1,4 +1,4 @@
-/* test_storage.c - where the copies of a script's state go. */
+/* test_storage.c - where the copies of a task's state go. */
 #include <check.h>
 
 #include "core/storage.h"
@@ -6,7 +6,7 @@
 
 static enum storage_plan first_plan(int64_t others_bytes, int64_t local_bytes, int64_t disk_bytes)
 {
-    const struct storage_host host = {200, others_bytes, {local_bytes, disk_bytes}};
+    const struct storage_host host = {200, others_bytes, {local_bytes, disk_bytes}, {0}};
     enum storage_plan plan = 0;
     while (!storage_fits(&host, plan))
         plan++;
@@ -39,6 +39,27 @@ START_TEST(the_peak_of_the_script_stays_free)
 }
 END_TEST
 
+START_TEST(a_failed_write_rules_out_its_tier)
+{
+    const struct storage_host host = {200, 200, {400, 400}, {0}};
+    int64_t objections[STORAGE_PLAN_COUNT];
+    storage_object(&host, STORAGE_ALL_LOCAL, false, 7, objections);
+    ck_assert_int_eq(storage_choose(STORAGE_ALL_LOCAL, objections), STORAGE_ALL_LOCAL);
+    ck_assert_int_eq(storage_choose(STORAGE_OWN_ONLY, objections), STORAGE_OWN_ONLY);
+    storage_object(&host, STORAGE_ALL_LOCAL, true, 7, objections);
+    ck_assert_int_eq(storage_choose(STORAGE_ALL_LOCAL, objections), STORAGE_ALL_ON_DISK);
+}
+END_TEST
+
+START_TEST(a_further_copy_leaves_room_for_the_sets)
+{
+    struct storage_host host = {200, 200, {500, 0}, {100, 0}};
+    ck_assert_int_eq(storage_spare_bytes(&host, STORAGE_ALL_LOCAL, STORAGE_LOCAL), 100);
+    host.held_bytes[STORAGE_LOCAL] = 450;
+    ck_assert_int_eq(storage_spare_bytes(&host, STORAGE_ALL_LOCAL, STORAGE_LOCAL), 50);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("storage");
@@ -46,6 +67,8 @@ int main(void)
     tcase_add_test(tests, each_plan_has_its_room);
     tcase_add_test(tests, a_host_that_is_over_its_limit_still_has_a_plan);
     tcase_add_test(tests, the_peak_of_the_script_stays_free);
+    tcase_add_test(tests, a_failed_write_rules_out_its_tier);
+    tcase_add_test(tests, a_further_copy_leaves_room_for_the_sets);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
