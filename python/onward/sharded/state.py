@@ -160,10 +160,10 @@ class ShardedState(Shards):
         self.collectives.in_round(attempt)
         recut = attempts.pop()
         recut.commit()
+        if self.cut is WHOLE and recut.shard == 0:
+            self._check_host_failures(recut.cut)
         self.cut, self.shard, meetings.shard = recut.cut, recut.shard, recut.shard
         self.journal = Journal(self.cut.mirrored_by(self.shard))
-        if self.shard == 0 and not self.position.cut:
-            self._check_host_failures()
         self.position.cut = [self.cut.host_failures, *self.cut.hosts]
         self.collectives.set_holders(self.cut.holders)
         self.mesh = fsdp.Mesh(meetings.device.type, self.shard, self.cut.size)
@@ -173,12 +173,13 @@ class ShardedState(Shards):
         for unit in self.units:
             unit.repoint()
 
-    def _check_host_failures(self) -> None:
-        """Only workers hold mirrors, so a spare host does not help. On one host the option counts processes."""
-        others, failures = len(set(self.cut.hosts)) - 1, self._host_failures
+    def _check_host_failures(self, cut: Cut) -> None:
+        """Only workers hold mirrors, so a spare does not help. On one host the option counts processes."""
+        others, failures = len(set(cut.hosts)) - 1, cut.host_failures
         if 0 < others < failures:
-            self.member.runtime.warn(f"--host-failures {failures} does not hold: the mirrors reach {others} other "
-                                     f"host{'s' * (others > 1)}, expected {failures}. Run on {failures + 1} hosts")
+            self.member.runtime.warn(
+                f"--host-failures {failures} does not hold: the mirrors reach {others} other "
+                f"host{'s' * (others > 1)}, expected {failures}. Run on {failures + 1} hosts")
 
     def _ask_for_workers(self, cells: Dict[str, Cell]) -> None:
         """Tells the library how many workers the state needs. The next meeting has this worker's opinion."""
