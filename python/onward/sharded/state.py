@@ -160,6 +160,8 @@ class ShardedState(Shards):
         self.collectives.in_round(attempt)
         recut = attempts.pop()
         recut.commit()
+        if self.cut is WHOLE and recut.shard == 0:
+            self._check_host_failures(recut.cut)
         self.cut, self.shard, meetings.shard = recut.cut, recut.shard, recut.shard
         self.journal = Journal(self.cut.mirrored_by(self.shard))
         self.position.cut = [self.cut.host_failures, *self.cut.hosts]
@@ -170,6 +172,14 @@ class ShardedState(Shards):
         recut.upload()
         for unit in self.units:
             unit.repoint()
+
+    def _check_host_failures(self, cut: Cut) -> None:
+        """Only workers hold mirrors, so a spare does not help. On one host the option counts processes."""
+        others, failures = len(set(cut.hosts)) - 1, cut.host_failures
+        if 0 < others < failures:
+            self.member.runtime.warn(
+                f"--host-failures {failures} does not hold: the mirrors reach {others} other "
+                f"host{'s' * (others > 1)}, expected {failures}. Run on {failures + 1} hosts")
 
     def _ask_for_workers(self, cells: Dict[str, Cell]) -> None:
         """Tells the library how many workers the state needs. The next meeting has this worker's opinion."""
