@@ -8,6 +8,7 @@ import pathlib
 import random
 import sys
 import types
+import weakref
 
 import pytest
 
@@ -159,3 +160,10 @@ def test_a_model_that_begins_to_train_later_is_refused(start):
 
     with pytest.raises(ValueError, match="late trains parameters whose gradients are not summed"):
         program(start())
+
+
+def test_the_search_leaves_no_weak_reference_to_a_weight(start):
+    task, model = start(), nn.Linear(1, 1)
+    task.keep(model=model)
+    list(task.steps(range(2)))
+    assert not weakref.getweakrefcount(model.weight)  # Sharding swaps the tensors, which needs that.

@@ -132,6 +132,9 @@ class LoopVariables(Variables):
         running = _find_running()
         super().__init__({name: frames.read(frame) for name, frame in running.functions.items()},
                          _LoopSight(), lambda: list(kept.walk()), doubts.warn, doubts.record)
+        for entry in self._baseline.entries:  # PyTorch cannot swap a tensor that has a weak reference.
+            if is_a(entry.get(), torch.Tensor) and (entry.kind is Kind.ALONE or entry.is_heavy):
+                entry.strong, entry.weak = entry.get(), None
         self._data: Any = None  # of the running pass
         self._iterators: Dict[int, Tuple[Any, Any]] = {}  # with the first fingerprint of each, by their ids
         self._start: Optional[Tuple[_Running, Watch]] = None
@@ -184,7 +187,7 @@ class LoopVariables(Variables):
                                      self._earlier, can_undo_large=False)
 
     def forget_start(self) -> None:
-        """Lets go of the values that the step may replace. The notes of long containers are dear, and stay."""
+        """Lets go of the values that the step may replace. The costly notes of long containers stay."""
         if self._start:
             self._earlier = watch = self._start[1]
             watch.notes = {key: each for key, each in watch.notes.items() if len(each[1].children) > LONG}
