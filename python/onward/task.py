@@ -131,7 +131,7 @@ class Task(Member):
     def keep(self, **named: object) -> Values:
         """Names values for the checkpoints, where onward.load() and `onward ckpt export` find them.
 
-        In a program with PyTorch, onward also finds and saves what else the loop changes. Any other program
+        In a program with PyTorch 2, onward also finds and saves what else the loop changes. Any other program
         has to name all that changes from step to step.
 
         Args:
@@ -312,7 +312,7 @@ class Task(Member):
     def once(self, work: Callable[[], Result], busy_s: float = 3600) -> Result:
         """Lets one worker do some work, or the next if that one is lost. All workers must call it.
 
-        In a program with PyTorch, what the work changes in the variables changes on all workers.
+        In a program with PyTorch 2, what the work changes in the variables changes on all workers.
 
         Args:
             work: Is called without arguments.

@@ -14,7 +14,7 @@ import pytest
 
 import onward
 
-torch = pytest.importorskip("torch")
+torch = pytest.importorskip("torch", "2.0")
 nn = torch.nn
 
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "mpi" / "python"))

@@ -320,6 +320,7 @@ def test_map_gives_all_results_and_leaves_the_generators(alike):
 
 def train_on(task, epochs, lines, rate=0.1, afterwards=lambda _model: None):
     """Has a large tensor, and code behind its loop that changes small values, the mode and the generator."""
+    pytest.importorskip("torch", "2.0")  # It leaves the optimizer to the search for state.
     torch.manual_seed(0)
     loader = torch.utils.data.DataLoader(torch.randn(12, 600), batch_size=4, shuffle=True)
     model = nn.Sequential(nn.Linear(600, 500), nn.Dropout(0.5))

@@ -252,7 +252,7 @@ class Steps:
             return
         self.position.finds_state = self._goal.finds_state if self._arrival else \
             self.position.finds_state or self._is_before_loops
-        if self.has_trainer or not self.position.finds_state or "torch" not in sys.modules:
+        if self.has_trainer or not self.position.finds_state or not _can_search():
             return
         from .loop_variables import LoopVariables, keep_trained
         self._runtime.busy()
@@ -712,7 +712,7 @@ class Steps:
 
     def _record(self, work: Callable[[], Any]) -> Any:
         """A once_changes.Recording, or None if no other process needs one or onward cannot search."""
-        if self.has_trainer or "torch" not in sys.modules or not self._runtime.asks_for_state:
+        if self.has_trainer or not _can_search() or not self._runtime.asks_for_state:
             return None
         from .once_changes import Recording
         return Recording(work, self.model().modules if self.sharded and self.sharded.units else [])
@@ -753,6 +753,11 @@ class Steps:
         if not self.source:
             self._runtime.busy()
         return result
+
+
+def _can_search() -> bool:
+    """The search for state needs PyTorch 2."""
+    return "torch" in sys.modules and hasattr(sys.modules["torch"].Tensor, "untyped_storage")
 
 
 def _allocate(size: int) -> memoryview:
