@@ -14,6 +14,7 @@ libonward_block_la_SOURCES = \
 	src/host/programs/wire.c \
 	src/mpi/any_mpi.c \
 	src/mpi/any_mpi.h \
+	src/preload/files/wrap_exec.c \
 	src/fixed_ranks/world/device_memory.c \
 	src/fixed_ranks/world/drilled.c \
 	src/fixed_ranks/world/hand_over.c \

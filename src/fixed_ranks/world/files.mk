@@ -10,6 +10,7 @@ libonward_world_la_LDFLAGS = $(shared_ldflags) $(MPI_LIBS) $(world_exports)
 libonward_world_la_SOURCES = \
 	src/mpi/world_calls.c \
 	src/mpi/world_calls.h \
+	src/preload/files/wrap_exec.c \
 	src/fixed_ranks/world/device_memory.c \
 	src/fixed_ranks/world/device_memory.h \
 	src/fixed_ranks/world/drilled.c \

@@ -285,7 +285,7 @@ static void publish_for_programs(void)
 
 void alias_arrive(void)
 {
-    bool is_rank = files.is_script && !family_is_child();
+    bool is_rank = !family_is_child();
     read_aliases();
     for (size_t i = 0; i < names.made_count; i++) {
         settle(names.made[i].waypoint, names.made[i].path, false);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -20,8 +21,12 @@ static struct progress *map(int fd)
 
 bool family_begin(void)
 {
-    int fd = files.is_script ? memfd_create("onward-files", MFD_CLOEXEC) : -1;
-    if (files.is_script && (fd < 0 || ftruncate(fd, sizeof(struct progress)) != 0))
+    /* The limit on the size of files holds for a memfd too, and must not end a compiled program. */
+    struct rlimit limit;
+    bool is_shared = files.is_script || (getrlimit(RLIMIT_FSIZE, &limit) == 0 &&
+                                         limit.rlim_cur >= sizeof(struct progress));
+    int fd = is_shared ? memfd_create("onward-files", MFD_CLOEXEC) : -1;
+    if (is_shared && (fd < 0 || ftruncate(fd, sizeof(struct progress)) != 0))
         return false;
     struct progress *progress = map(fd);
     if (!progress)
@@ -60,7 +65,7 @@ bool family_join(const char *address)
 
 bool family_is_child(void)
 {
-    return files.is_script && files.progress && files.pid != files.progress->rank.pid;
+    return files.progress && files.pid != files.progress->rank.pid;
 }
 
 void family_announce(enum files_phase phase)
@@ -91,7 +96,7 @@ bool family_put(enum shelf shelf, const struct slot *given)
 
 struct slot *family_next(enum shelf shelf, struct slot *slot)
 {
-    if (!files.is_script || !files.progress)
+    if (!files.progress)
         return NULL;
     struct slot *first = files.progress->slots[shelf];
     for (slot = slot ? slot + 1 : first; slot < first + FAMILY_SLOTS; slot++)

@@ -32,7 +32,7 @@ struct progress {
     atomic_bool repeats_steps;      /* An earlier start has begun the rank's present step, too. */
     atomic_bool has_run_unfollowed; /* a program, in the repeated setup */
     struct files_process rank;      /* as it was when it began */
-    int fd;                         /* of this memory, in a script's rank */
+    int fd;                         /* of this memory, in the rank, or -1 */
     _Atomic int64_t mark_ns;        /* when a program has ended that left an empty file, or 0 */
     off_t mark_offset;              /* of that file's entry, which is the last of */
     char mark_journal[PATH_MAX];

@@ -50,7 +50,7 @@ struct files_process {
     dev_t run_device;
     bool is_run_on_network;
     bool is_script;     /* see onward_files_begin_script */
-    bool is_executed;   /* this is a program that a script has executed */
+    bool is_executed;   /* this is a program that a rank has executed */
     unsigned options;   /* enum onward_files_option */
     ino_t inherited[2]; /* the rank's standard output and error */
     struct files_job job;

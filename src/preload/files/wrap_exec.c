@@ -1,5 +1,5 @@
-/* wrap_exec.c - wrappers of the functions that execute a program, or change the environment. Only
- * libonward-files has them.
+/* wrap_exec.c - wrappers of the functions that execute a program, or change the environment. The
+ * libraries of the block have them too, and give libonward-files to the programs.
  *
  * An executed program gets this library by LD_PRELOAD, and the rank's address by ONWARD_FOLLOW. The
  * library takes both out of the environment again before the program begins. A child of vfork runs
@@ -41,7 +41,7 @@ struct launch {
 
 static bool is_on(void)
 {
-    return call_is_watched() && files.is_script && *library;
+    return call_is_watched() && files.progress->fd >= 0 && *library;
 }
 
 /* The first letter says whether the program would do harm if it ran unfollowed. */
@@ -296,12 +296,28 @@ static void leave_preload(const char *own)
         list[strlen(list) - strlen(own) - 1] = '\0';
 }
 
-__attribute__((constructor)) static void begin_program(int argc, char **argv)
+/* Returns false if this code is a part of another library, beside which libonward-files lies. */
+static bool find_library(void)
 {
     Dl_info info;
-    int reason = errno;
-    if (!dladdr(library, &info) || !realpath(info.dli_fname, library))
+    char own[PATH_MAX];
+    if (!dladdr(library, &info) || !realpath(info.dli_fname, own))
+        return false;
+    if (begins_with(path_name(own), "libonward-files"))
+        return path_join(library, own, "");
+    if (!path_go_up(own) || !path_join(library, own, "/libonward-files.so.0") ||
+        strpbrk(library, " :") || access(library, R_OK) != 0)
         *library = '\0';
+    return false;
+}
+
+__attribute__((constructor)) static void begin_program(int argc, char **argv)
+{
+    int reason = errno;
+    if (!find_library()) {
+        errno = reason;
+        return;
+    }
     const char *address = take_own_variables();
     files_lock();
     bool is_followed =

@@ -36,12 +36,20 @@ static void put(const char *path, const char *mode)
     fclose(file);
 }
 
+static void run(const char *command)
+{
+    if (system(command) != 0)
+        MPI_Abort(MPI_COMM_WORLD, 4);
+}
+
 static void set_up(void)
 {
     char path[32];
     int mode = MPI_MODE_CREATE | MPI_MODE_WRONLY;
     if (rank == 0 && mkdir("out", 0777) != 0)
         MPI_Abort(MPI_COMM_WORLD, 8);
+    if (rank == 0)
+        run("mkdir out/analysis && echo head >out/analysis/log");
     MPI_Barrier(MPI_COMM_WORLD);
     snprintf(path, sizeof path, "out/log.%d", rank);
     own_log = must_open(path, "w");
@@ -72,6 +80,8 @@ static void write_step(void)
     fseek(counted, 0, SEEK_END);
     fprintf(counted, "%d\n", step);
     put("out/series", "a");
+    if (step < 100)
+        run("tail -n 1 out/series >>out/analysis/log");
     snprintf(path, sizeof path, "out/dump.%d", step);
     put(path, "wx");
     snprintf(path, sizeof path, "out/dump.%d", step - 2);
