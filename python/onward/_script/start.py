@@ -130,6 +130,7 @@ class Start:
     def own_file(self, name: str) -> str:
         return os.path.join(self.run, "script", f"{name}.{self.name}")
 
+    @guard.SAVING.guarded
     def mark(self, name: str) -> None:
         """Tells the launcher whether a start without a state may follow (src/base/job_step.h)."""
         with files.suspended(), contextlib.suppress(OSError):
