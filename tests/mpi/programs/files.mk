@@ -63,7 +63,7 @@ habits_SOURCES = tests/mpi/programs/habits.c
 # -no-install leaves out libtool's wrapper script, which would hide the libraries from `onward run'.
 worldly_CPPFLAGS = $(trial_CPPFLAGS)
 worldly_LDFLAGS = $(AM_LDFLAGS) -no-install
-worldly_LDADD = libonward-world.la $(MPI_LIBS)
+worldly_LDADD = libonward-block.la $(MPI_LIBS)
 worldly_SOURCES = tests/mpi/programs/worldly.c
 dist_noinst_DATA += tests/mpi/programs/worldly.cpp tests/mpi/programs/worldly.f90
 gathers_CPPFLAGS = $(libonwardmpi_la_CPPFLAGS)
