@@ -26,7 +26,7 @@ def pytest_unconfigure():
 def without_ranks_afterwards():
     """A task or a trainer sets the ranks for the whole process."""
     yield
-    world.size = 0
+    world.size, world.is_writer = 0, lambda: True
 
 
 class Scripted(Alone):

@@ -4,7 +4,7 @@ A *base rate* is the one that the program has given to a group of an optimizer. 
 """
 import gc
 import weakref
-from typing import Any, Dict, List, Optional
+from typing import Any, Callable, Dict, List, Optional, Tuple
 
 import torch
 
@@ -51,23 +51,33 @@ def take_edits(optimizer: Any, olds: Bases, news: Bases) -> List[str]:
     return texts
 
 
+def _read_bases(optimizer: Any) -> Bases:
+    rates = [group.get("initial_lr", group.get("lr")) for group in list_groups(optimizer)]
+    return [rate if isinstance(rate, (int, float)) else None for rate in rates]
+
+
 class BaseRates:
     """Of the optimizers in a loop over task.steps()."""
 
     def __init__(self) -> None:
-        self._bases: "weakref.WeakKeyDictionary[Any, Bases]" = weakref.WeakKeyDictionary()
+        self._known: Dict[int, Tuple[Callable[[], Any], Bases]] = {}  # by the optimizers' ids
+
+    def _set(self, optimizer: Any, bases: Bases) -> None:
+        """An optimizer may be any object with param_groups, and need not allow a weak reference."""
+        find = weakref.ref(optimizer) if type(optimizer).__weakrefoffset__ else lambda: optimizer
+        self._known[id(optimizer)] = find, bases
 
     def note(self, optimizers: List[Any]) -> List[Bases]:
         """Returns the rates that each optimizer had at its first call, which comes before any load."""
         for each in optimizers:
-            if each not in self._bases:
-                rates = [group.get("initial_lr", group.get("lr")) for group in list_groups(each)]
-                self._bases[each] = [rate if isinstance(rate, (int, float)) else None for rate in rates]
-        return [self._bases[each] for each in optimizers]
+            if id(each) not in self._known or self._known[id(each)][0]() is not each:
+                self._set(each, _read_bases(each))
+        return [self._known[id(each)][1] for each in optimizers]
 
     def load(self, optimizers: List[Any], saved: List[Bases], may_be_edited: bool) -> List[str]:
         """As take_edits(). Unless the program `may_be_edited`, the saved rates hold."""
         if not may_be_edited:
-            self._bases.update(zip(optimizers, saved))
+            for each, bases in zip(optimizers, saved):
+                self._set(each, bases)
             return []
         return [text for each in zip(optimizers, saved, self.note(optimizers)) for text in take_edits(*each)]
