@@ -114,8 +114,9 @@ class Steps:
         step = self._iterators.step
         self._go(Event.ARRIVAL)
         with guard.CHECK, undisturbed():
-            if self._lists and self._start.doubts.has_other_first_data:
-                for name in self._lists.list_unrestored():
+            baseline = self._state.baseline
+            for name in self._lists.take_unrestored(baseline) if self._lists and baseline else ():
+                if self._start.doubts.has_other_first_data:
                     self._start.doubts.find_other_constant(name)
         self._edits.take(self._start.manifest)
         if self._edits.has_new_rate:

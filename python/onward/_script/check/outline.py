@@ -74,14 +74,15 @@ class Lists:
         entries = list(itertools.islice((each for each in baseline.entries if each.type is list
                                          and len(each.get()) >= 2 * _LEAST_NAMES), _MOST_VALUES))
         named = {each.name(): each for each in entries}
-        self._baseline = baseline
         self.sums = {name: _sum_items(each.get()) for name, each in named.items()}
         self._others: Dict[str, Entry] = {name: named[name] for name, total in self.sums.items()
                                           if saved.get(name, total) != total}
 
-    def list_unrestored(self) -> List[str]:
-        """Returns the lists that differ from those of the first start, and that the load has left alone."""
-        if self._others:
-            self._baseline.forget_dead()
-        return [name for name, each in self._others.items()
+    def take_unrestored(self, baseline: Baseline) -> List[str]:
+        """Returns the lists that differ from those of the first start, and that the load has left alone.
+        Their entries are dropped, since they would keep the script's objects from being finalized."""
+        others, self._others = self._others, {}
+        if others:
+            baseline.forget_dead()
+        return [name for name, each in others.items()
                 if type(each.get()) is list and _sum_items(each.get()) == self.sums[name]]
