@@ -51,6 +51,7 @@ python_files = \
 	python/onward/_script/check/written.py \
 	python/onward/_script/children/__init__.py \
 	python/onward/_script/children/line.py \
+	python/onward/_script/children/producers.py \
 	python/onward/_script/children/state.py \
 	python/onward/_script/clocks.py \
 	python/onward/_script/data/__init__.py \

@@ -6,6 +6,7 @@ import itertools
 import json
 import multiprocessing
 import os
+import queue
 import random
 import socket
 import subprocess
@@ -83,6 +84,58 @@ def environment():
         for _ in range(3):
             update(model, optimizer, seen + torch.randn(4, 4))
     child.kill()
+    return model
+
+
+def actors():
+    """No variable holds the processes."""
+    pipes = []
+    for _ in range(2):
+        here, there = multiprocessing.Pipe()
+        multiprocessing.get_context("fork").Process(target=serve, args=(there.recv, there.send),
+                                                    daemon=True).start()
+        pipes.append(here)
+    model, optimizer = begin()
+    for _ in range(STEPS):
+        seen = [each.send(True) or each.recv() for each in pipes]
+        update(model, optimizer, torch.tensor(numpy.array(seen, "f")))
+    for each in pipes:
+        each.send(False)
+    return model
+
+
+def produce(items, seed, count, weight):
+    chance = numpy.random.default_rng(seed)
+    for _ in itertools.islice(itertools.count(), count):
+        item = chance.normal(size=(4, 4)).astype("f") + weight.sum().item()
+        items.put(item if count else torch.from_numpy(item))
+
+
+def pass_on(lines, put):
+    for each in itertools.cycle(lines):
+        put(each.get())
+
+
+def producers():
+    """Two processes fill a queue each. With FORM `finite`, they end long before the loop."""
+    form, context = os.environ["FORM"], multiprocessing.get_context("fork")
+    model, optimizer = begin()
+    weight = next(model.share_memory().parameters()).detach() if form == "shared" else torch.zeros(1)
+    lines, batches, kept = [context.Queue(0 if form == "finite" else 2) for _ in range(2)], queue.Queue(2), []
+    makers = [context.Process(target=produce, args=(each, seed, STEPS if form == "finite" else None, weight),
+                              daemon=True) for seed, each in enumerate(lines)]
+    for each in makers:
+        each.start()
+    if form == "thread":
+        threading.Thread(target=pass_on, args=(lines, batches.put), daemon=True).start()
+    for step in range(STEPS):
+        if form == "other_thread":
+            reader = threading.Thread(target=lambda: kept.append(lines[0].get() + lines[1].get()))
+            reader.start(), reader.join()
+        item = kept.pop() if kept else (batches if form == "thread" else lines[step % 2]).get()
+        update(model, optimizer, torch.as_tensor(item))
+    for each in makers:
+        each.kill()
     return model
 
 

@@ -24,7 +24,7 @@ def begin_by_person(made):
 
 def comes_back(task, shape, steps, **variables):
     made, expected, first = begun(task, f"shapes_doubts.{shape}", **variables)
-    assert first.warnings == []
+    assert first.warnings == [], "\n".join(first.warnings)
     for step in steps:
         again = made.start(step, never, **variables)
         assert (again.difference, again.warnings) == (None, []), step
@@ -34,6 +34,23 @@ def comes_back(task, shape, steps, **variables):
 @pytest.mark.parametrize("form", ["fork", "queue", "subclass", "forkserver"])
 def test_child_process_comes_back(task, form):
     comes_back(task, "environment", [20] if form == "forkserver" else [2, 20, 30], FORM=form)
+
+
+def test_actors_without_a_variable_come_back(task):
+    comes_back(task, "actors", [2, 20])
+
+
+@pytest.mark.parametrize("form", ["endless", "finite", "thread"])
+def test_processes_that_only_fill_queues_come_back(task, form):
+    comes_back(task, "producers", [2, 21], FORM=form)
+
+
+@pytest.mark.parametrize("form", ["shared", "other_thread"])
+def test_producers_whose_items_cannot_be_taken_again_are_refused(task, form):
+    made = task("shapes_doubts.producers")
+    first = made.start(saves=lambda step: step == 5, FORM=form)
+    assert first.unsaved and all("is a running child process" in each for each in first.unsaved)
+    assert made.start(5, never, FORM=form).is_refused
 
 
 def test_environments_of_gymnasium_come_back(task):

@@ -1,6 +1,7 @@
 """One start of one rank, from before the script's first line to its end. Nothing here imports PyTorch."""
 import builtins
 import contextlib
+import functools
 import errno
 import json
 import os
@@ -15,7 +16,7 @@ from .._variables import children, choices
 from . import exit_calls, files, guard, member, notes, place, preload, rewriting
 from .chance import Chance
 from .check import drill_clock
-from .children import line
+from .children import line, producers
 from .doubts import Doubts
 from .output import Output, flush
 from .signals import Signals
@@ -119,6 +120,7 @@ class Start:
         os.register_at_fork(after_in_child=self._leave_child)
         place.switch(True)
         guard.SAVING.after_import("multiprocessing.process", line.hook)
+        guard.SAVING.after_import("multiprocessing.queues", functools.partial(producers.hook, self.show_life))
         guard.SAVING.after_import("torch", self._begin_training)
 
     def _refuse(self, text: str, cause: str) -> NoReturn:

@@ -19,6 +19,7 @@ from .place import Loop
 from .yields import Handed
 
 FORMAT = 3  # of the manifest
+_CHILDREN = "0:children"  # the scope of the processes that no variable holds
 _HERE = os.path.dirname(__file__)
 
 
@@ -49,6 +50,7 @@ class State:
         # The copy of an earlier release has a path to each record.
         self._has_tables = not start.manifest or start.manifest["state"].get("has_tables", False)
         self._uncopyable: Set[Tuple[str, str]] = set()  # scopes and variables
+        self._unnamed: Dict[str, Any] = {}
         self._sizes: Dict[str, int] = {}  # of the files that compiled code had open at the last copy
         iterators.is_of_baseline = lambda iterator: self.baseline and self.baseline.find(iterator)
         iterators.loaders.list_shared = lambda: self.baseline.list_shared() if self.baseline else []
@@ -60,10 +62,10 @@ class State:
         return {**{f"{depth}:{frame.f_code.co_name}": frame for depth, frame in enumerate(running)},
                 **self._iterators.threads.find_servants()}
 
-    @staticmethod
-    def _scopes(functions: Dict[str, Any]) -> Dict[str, Dict[str, Any]]:
+    def _scopes(self, functions: Dict[str, Any]) -> Dict[str, Dict[str, Any]]:
         return {"0:onward.keep": {f"kept{index}": each for index, each in enumerate(choices.kept)},
                 "0:atexit": {"exit_calls": exit_calls.calls},
+                **({_CHILDREN: dict(self._unnamed)} if self._unnamed else {}),
                 **{name: frames.read(frame) for name, frame in functions.items()}}
 
     def walk(self, loop: Loop) -> Baseline:
@@ -72,9 +74,14 @@ class State:
         try:
             baseline = Baseline(self._scopes(self._functions(loop)), Sight(), has_tables=self._has_tables,
                                 can_undo=bool(self._start.manifest))
-            for each in multiprocessing.active_children() if is_first else ():
-                if baseline.find(each) and children.line_of(each):
-                    children.line_of(each).ask("begin")
+            started = sorted(filter(children.line_of, multiprocessing.active_children() if is_first else ()),
+                             key=lambda each: each._identity)
+            unnamed = [each for each in started if not baseline.find(each) and children.is_running(each)]
+            if unnamed:
+                self._unnamed = {f"child{number}": each for number, each in enumerate(unnamed, 1)}
+                baseline.extend(_CHILDREN, self._unnamed)
+            for each in filter(baseline.find, started):
+                children.line_of(each).ask("begin")
             return baseline
         except Exception as error:
             self._start.give_up(f"the search of the variables has failed: {type(error).__name__}: {error}")

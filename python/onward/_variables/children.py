@@ -19,6 +19,8 @@ _TRACKERS = re.compile(r"\b(wandb|tensorboard|mlflow|aim|comet|clearml|neptune|s
 # These are locks, devices, and onward's copies.
 _NOT_OF_SCRIPT = re.compile(
     r"^/dev/(?!shm/(?!sem\.)|zero)|^/memfd:onward|/onward\.\w{6} \(deleted\)|/i\d+\.r\d+\.\d+\.snapshot")
+_OF_DESCRIPTORS = re.compile(r"/pymp-|listener-\d")  # A queue's reader fetches a tensor's descriptor there.
+_TENSOR_OF = re.compile(r"/torch_(\d+)_")  # the process that has made some shared memory
 own_folders: Tuple[str, ...] = ()  # A fork inherits onward's open files in these.
 
 
@@ -57,7 +59,7 @@ def _is_connected(family: List[int]) -> bool:
             if stat.S_ISSOCK(status.st_mode):
                 with socket.socket(fileno=os.dup(int(name))) as each:
                     peer, = struct.unpack("i", each.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 4))
-                    if peer in family:
+                    if peer in family and not _OF_DESCRIPTORS.search(str(each.getpeername())):
                         return True
     return any(inode in own and ends.get((remote, local)) in theirs
                for (local, remote), inode in ends.items())
@@ -68,8 +70,10 @@ def _is_of_script(path: str) -> bool:
 
 
 def _shares_memory(pid: int) -> bool:
+    """A tensor that a child has made is an item on its way through a queue."""
+    own = [str(os.getpid())]
     with open(f"/proc/{pid}/maps", errors="replace") as file:
-        return any(row[1] == "rw-s" and _is_of_script(row[-1])
+        return any(row[1] == "rw-s" and _is_of_script(row[-1]) and (_TENSOR_OF.findall(row[-1]) or own) == own
                    for row in (line.split(None, 5) for line in file))
 
 
@@ -117,12 +121,16 @@ def complain_of_process(process: Any, is_young: bool) -> Optional[str]:
     line = line_of(process)
     if line:
         line.snapshot = None
+        taken = not is_young and process._parent_pid == os.getpid() and line.count_taken()
+        if taken and (not is_running(process) or _is_helper(process.pid, False, False)):
+            line.snapshot = {"taken": taken}
+            return None
     if not is_running(process):
         return None
     if not line:
         return RUNNING
     line.snapshot, reason = line.ask("save")
     if not reason or not is_young and _is_helper(
-            process.pid, "listens" in line.habits, "speaks" in line.habits):
+            process.pid, "listens" in line.habits, "speaks" in line.habits or bool(line.filled)):
         return None
     return f"{RUNNING}, since {reason}"

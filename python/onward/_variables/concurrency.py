@@ -154,7 +154,7 @@ def _get_process(process: Any) -> Any:
 def _put_process(process: Any, state: Any) -> None:
     if len(state) > 4 and state[4]:  # An older copy has no snapshot.
         line = children.line_of(process)
-        reason = line.ask("load", state[4])[1] if line else "this start has not begun it"
+        reason = line.load(state[4]) if line else "this start has not begun it"
         if reason:
             raise ChildProcessError(f"the child process {process.name} cannot be restored, since {reason}")
 

@@ -13,9 +13,10 @@ import sys
 import termios
 import threading
 import time
-from typing import Any, Dict, Optional, Set, Tuple
+from typing import Any, Dict, List, Optional, Set, Tuple
 
 from .. import guard, place
+from . import producers
 
 ATTRIBUTE = "_onward_line"  # _variables/children.py looks for it.
 _OF_POOLS = ("multiprocessing.", "concurrent.", "torch.", "torchdata.")  # The script has no state in these.
@@ -45,6 +46,12 @@ def _has_unread(connection: Any) -> bool:
     return any(fcntl.ioctl(connection.fileno(), request, bytes(4)))
 
 
+def _passes_descriptors() -> bool:
+    """A tensor in a queue has a descriptor, which a thread of multiprocessing hands to the reader."""
+    sharer = getattr(sys.modules.get("multiprocessing.resource_sharer"), "_resource_sharer", None)
+    return threading.current_thread() is getattr(sharer, "_thread", None)
+
+
 class Server:
     """The child's end. It stands in front of the reads and writes of each Connection."""
 
@@ -54,7 +61,7 @@ class Server:
         self._connection, self._process = connection, os.getpid()
         self._receive: Any = _served._receive if _served else kind._recv_bytes
         self._send: Any = _served._send if _served else kind._send_bytes
-        self._told: Set[str] = set()
+        self._told: Set[Any] = set()
         self._sent_on: Dict[int, Any] = {}
         self._state: Any = None
         _served = self
@@ -69,15 +76,16 @@ class Server:
         def send(other: Any, data: Any) -> None:
             if other is not connection and id(other) not in self._sent_on and self._is_open():
                 self._sent_on[id(other)] = other
-                self._tell("speaks")
+                is_queue = threading.current_thread().name == "QueueFeederThread"
+                self._tell(os.fstat(other.fileno()).st_ino if is_queue else "speaks")
             self._send(other, data)
 
         kind._recv_bytes, kind._send_bytes = receive, send
 
     def _is_open(self) -> bool:
-        return os.getpid() == self._process and not self._connection.closed
+        return os.getpid() == self._process and not self._connection.closed and not _passes_descriptors()
 
-    def _tell(self, habit: str) -> None:
+    def _tell(self, habit: Any) -> None:
         if habit not in self._told:
             self._told.add(habit)
             with contextlib.suppress(OSError):
@@ -120,7 +128,8 @@ class Line:
             for each in ends:
                 each.setblocking(True)
             self._connection, self.far_end = (kind(each.detach()) for each in ends)
-        self.habits: Set[str] = set()  # whether the child "listens" and "speaks" on any connection
+        self.habits: Set[str] = set()  # whether the child "listens", and "speaks" on any Pipe
+        self.filled: Set[int] = set()  # the inodes of the queues into which it has put items
         self.snapshot: Any = None
         self._number, self._patience_s = 0, _IDLE_S
 
@@ -133,10 +142,25 @@ class Line:
         while self._connection.poll(max(0.0, end_s - time.monotonic())):
             number, answer = self._connection.recv()
             if not number:
-                self.habits.add(answer)
+                (self.filled if type(answer) is int else self.habits).add(answer)
             elif number == self._number:
                 return [answer]
         return []
+
+    def _find_filled(self) -> Set[int]:
+        with contextlib.suppress(EOFError, OSError):  # A producer may have ended before its last items.
+            self._await(0)
+        return self.filled
+
+    def count_taken(self) -> Optional[List[int]]:
+        """Returns None unless the child is a producer (producers.py)."""
+        return producers.count_taken(self.filled) if self._find_filled() and not self.habits else None
+
+    def load(self, snapshot: Any) -> str:
+        """Returns why the child cannot be restored, or an empty text."""
+        if type(snapshot) is dict:
+            return producers.take_again(self._find_filled, snapshot["taken"])
+        return self.ask("load", snapshot)[1]
 
     def ask(self, request: str, data: Any = None) -> Tuple[Any, str]:
         """Returns the result of a method of ChildState, or why there is none. A child that has once let the

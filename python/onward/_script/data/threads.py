@@ -15,10 +15,11 @@ import time
 import weakref
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
+from ..._variables.control_flow import ControlFlow
 from ..._variables.ownership import is_own_file
 from ..._variables.rules import Kind, kind_of
 from .. import guard, place
-from ..._variables.control_flow import ControlFlow
+from ..children.producers import passing_threads
 
 _LOOK_S = 0.002
 _SERVICE_S = 3.0  # A daemon or a thread of the setup that is busy for longer is taken to be endless.
@@ -94,8 +95,10 @@ class Threads:
             with guard.SAVING:
                 if place.is_on():
                     self._served.add(line)
-                elif line not in self._produced and self._is_producer():
+                elif (line not in self._produced or threading.current_thread() not in passing_threads) \
+                        and self._is_producer():
                     self._produced.add(line)
+                    passing_threads.add(threading.current_thread())
             return plain_put(line, *arguments, **options)
 
         @functools.wraps(plain_get)
