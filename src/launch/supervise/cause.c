@@ -246,8 +246,8 @@ static bool may_be_accident(const struct cause *cause, enum outcome outcome,
 /* A job step may outlive its members, so only its next start decides. */
 static bool must_run_once(const struct cause *cause)
 {
-    return !cause->job_step->settings && cause->script.wish == WISH_NONE &&
-           step_repeat_is_refused(cause->job_step);
+    return cause->task->settings->saves_ranks && !cause->job_step->settings &&
+           cause->script.wish == WISH_NONE && step_repeat_is_refused(cause->job_step);
 }
 
 struct aftermath cause_weigh(struct cause *cause)
