@@ -72,8 +72,21 @@ static bool is_running(const struct program_end *end, const struct process_exit 
     return !place || place->is_local || supervisor_host_answers(task_host(task, place));
 }
 
-/* A firewall may block all notices of a host. Its processes then count as running until mpirun
- * exits. A spawned process that has not joined has no work to finish. */
+/* A firewall may block all notices of a host, and the ranks of a standby mpirun begin before the
+ * launcher listens to them. A rank that was lost with its host then never sends any notice. */
+static bool has_unheard_member(const struct program_end *end)
+{
+    const struct exits *exits = &end->monitor->detector.exits;
+    size_t heard = 0;
+    if (json_object_size(end->members) == 0)
+        return exits->count < end->monitor->mpirun->rank_count;
+    for (const struct process_exit *each = exits->list; each < exits->list + exits->count; each++)
+        heard += find_member(end, &each->notice) != NO_MEMBER;
+    return heard < json_object_size(end->members);
+}
+
+/* An unheard member counts as running until mpirun exits. A spawned process that has not joined has
+ * no work to finish. */
 void program_end_look(struct program_end *end)
 {
     const struct exits *exits = &end->monitor->detector.exits;
@@ -81,7 +94,7 @@ void program_end_look(struct program_end *end)
         return;
     read_members(end);
     detector_listen(&end->monitor->detector);
-    end->runs = exits->count > 0 && exits->count < end->monitor->mpirun->rank_count;
+    end->runs = exits->count > 0 && has_unheard_member(end);
     end->spawned_runs = false;
     for (const struct process_exit *each = exits->list; each < exits->list + exits->count; each++) {
         bool is_spawned = each->notice.rank < 0;
