@@ -64,7 +64,7 @@ class BaseRates:
 
     def _set(self, optimizer: Any, bases: Bases) -> None:
         """An optimizer may be any object with param_groups, and need not allow a weak reference."""
-        find = weakref.ref(optimizer) if type(optimizer).__weakrefoffset__ else lambda: optimizer
+        find: Any = weakref.ref(optimizer) if type(optimizer).__weakrefoffset__ else lambda: optimizer
         self._known[id(optimizer)] = find, bases
 
     def note(self, optimizers: List[Any]) -> List[Bases]:

@@ -182,7 +182,8 @@ class Baseline:
         self._walk()
         self.libraries = libraries.Libraries(self.find, sight.ignored) if has_process else None
         if self.libraries and self.libraries.found:
-            self.extend(libraries.SCOPE, self.libraries.found)
+            self._add_scope(libraries.SCOPE, self.libraries.found)
+            self._walk()
         self.index = Index(self.tables) if self.tables else None
 
     def has_class(self, kind: type) -> bool:
@@ -200,11 +201,6 @@ class Baseline:
     def late_packages(self) -> Set[str]:
         """Returns the libraries that were imported since."""
         return sys.modules.keys() - self._packages - own_modules().keys()
-
-    def extend(self, scope: str, variables: Dict[str, Any]) -> None:
-        """Adds objects that no variable reaches."""
-        self._add_scope(scope, variables)
-        self._walk()
 
     def _add_scope(self, name: str, variables: Dict[str, Any]) -> None:
         root = self.roots[name] = Entry(None, (FIELD, name), None, Kind.OBJECT)

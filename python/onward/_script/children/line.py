@@ -141,8 +141,10 @@ class Line:
         end_s = time.monotonic() + limit_s
         while self._connection.poll(max(0.0, end_s - time.monotonic())):
             number, answer = self._connection.recv()
-            if not number:
-                (self.filled if type(answer) is int else self.habits).add(answer)
+            if not number and type(answer) is int:
+                self.filled.add(answer)
+            elif not number:
+                self.habits.add(answer)
             elif number == self._number:
                 return [answer]
         return []
