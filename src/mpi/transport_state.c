@@ -29,6 +29,11 @@ int transport_max(struct transport *transport, int64_t *values, int count)
         MPI_Allreduce(MPI_IN_PLACE, values, count, MPI_INT64_T, MPI_MAX, transport->team));
 }
 
+MPI_Comm transport_candidate_team(const struct transport *transport)
+{
+    return transport->candidate_team;
+}
+
 int transport_max_of_candidates(struct transport *transport, int64_t *values, int count)
 {
     return code_of(MPI_Allreduce(MPI_IN_PLACE, values, count, MPI_INT64_T, MPI_MAX,

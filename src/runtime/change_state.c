@@ -117,8 +117,8 @@ static void take_outcome(struct onward *ow, struct pass *pass, int code)
 {
     if (code == ONWARD_ERR_INPUT)
         pass->flags &= ~FLAG_INPUT;
-    if (code == ONWARD_OK || code == ONWARD_ERR_INPUT)
-        return;
+    if (code == ONWARD_OK || code == ONWARD_ERR_INPUT || !(pass->flags & FLAG_STATE))
+        return; /* A second round would only miss what the first one has removed. */
     pass->flags &= ~FLAG_STATE;
     pass->change->restore_code = code;
     if (code != ONWARD_ERR_NOT_FOUND || pass->opening.source == SOURCE_CHECKPOINT)
@@ -237,20 +237,43 @@ static int bring_kept(struct onward *ow, const struct pass *pass)
     return code;
 }
 
+static int bring_shards(struct onward *ow, struct pass *pass)
+{
+    if (pass->opening.source != SOURCE_CHECKPOINT)
+        return bring_copies(ow, pass);
+    read_checkpoint(ow, pass);
+    return ONWARD_OK;
+}
+
+static int bring_in_rounds(struct onward *ow, struct pass *pass)
+{
+    if (own_state_begin_first_round(ow, pass->opening.state_bytes)) {
+        int code = bring_shards(ow, pass);
+        if (code != ONWARD_OK)
+            return code;
+        own_state_end_first_round(
+            ow, &(struct own_lineup){.seats = &pass->seats,
+                                     .comm = transport_candidate_team(ow->transport),
+                                     .worker = pass->lineup_rank,
+                                     .step = pass->opening.step,
+                                     .is_restored = true,
+                                     .lacks_parts = pass->flags != FLAGS_ALL});
+    }
+    return bring_shards(ow, pass);
+}
+
 int change_bring_state(struct onward *ow, struct pass *pass)
 {
     if (pass->lineup_rank >= 0 && (pass->flags & FLAG_LAYOUT))
         take_outcome(ow, pass, read_only_bring(ow, pass->opening.step));
     if (ow->kept && kept_step(ow) < 0)
         kept_drop_arrival(ow);
-    if (pass->opening.source == SOURCE_CHECKPOINT) {
-        read_checkpoint(ow, pass);
-        return ONWARD_OK;
-    }
+    if (pass->opening.source == SOURCE_CHECKPOINT)
+        return bring_in_rounds(ow, pass);
     if (ow->kept)
         return bring_kept(ow, pass);
     if (pass->opening.source == SOURCE_HELD && pass->opening.copy.shard_count > 0)
-        return bring_copies(ow, pass);
+        return bring_in_rounds(ow, pass);
     bool is_done = false;
     int code = load_on_each_host(ow, pass, &is_done);
     if (code != ONWARD_OK || is_done)

@@ -113,7 +113,7 @@ class Task:
             entry._run_rank(address, str(self.run), [self.script, self.shape])
 
         address, memory = next(_addresses), ctypes.CDLL(None).memfd_create(b"snapshot", 1)
-        os.write(memory, self.snapshots.get(step, b""))
+        os.pwrite(memory, self.snapshots.get(step, b""), 0)
         self._starts += 1
         facts = {
             "rank": 0,
@@ -135,6 +135,9 @@ class Task:
                     [HEAD.pack(member.WELCOME, member.VERSION, step, 0, 0) + json.dumps(facts).encode()],
                     [spill.fileno(), memory] if step else [spill.fileno()],
                 )
+                if step:  # No blob is omitted, so any file does for the roles and the fetched blobs.
+                    socket.send_fds(connection, [HEAD.pack(member.STATE, 0, step, 0, 0)],
+                                    [memory, spill.fileno(), memory])
                 outcome = self._serve(connection, memory, saves, stop)
         os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT)
         os.killpg(child, signal.SIGKILL)  # A keeper ends the loading processes of a killed rank, too.

@@ -15,8 +15,8 @@ from . import errors
 from .files import libfiles
 from .snapshot import TARGET, Target
 
-VERSION = 2
-WELCOME, GO, SAVE, WITNESS = 1, 2, 3, 4
+VERSION = 3
+WELCOME, GO, SAVE, WITNESS, STATE = range(1, 6)
 ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED, ENDS = range(16, 27)
 WEIGHTS = 28
 IN_NEW_STEP, IN_REPEATED_SETUP, IN_RESTORE, ON_PURPOSE = range(4)  # where a script fails
@@ -27,7 +27,7 @@ _TEXT_BYTES = 960
 
 # A member may be held up by a slow disk, or by a rank that needs this one first.
 _ANSWER_S = 10.0
-_WELCOME_S, _HOLD_S = 3600.0, 3600.0
+_WELCOME_S, _HOLD_S, _STATE_S = 3600.0, 3600.0, 3600.0
 
 
 class Member:
@@ -40,6 +40,7 @@ class Member:
         self.facts: Dict[str, Any] = {}
         self.restored_step, self.spill_descriptor, self.stage = 0, -1, IN_NEW_STEP
         self._target: Optional[Target] = None
+        self._state: Optional[Tuple[int, List[int]]] = None
         self._unanswered: Optional[int] = None
         self._is_writing = False  # The member is busy with a copy that takes longer than a step.
 
@@ -48,16 +49,16 @@ class Member:
             connect_to_own_user(new, address)
             self._socket = socket.socket(fileno=new.detach())
         self._socket.settimeout(_WELCOME_S)
-        data, descriptors = self._receive(4)
+        data, descriptors = self._receive(2)
         if not data:
             self.lose()
-        kind, version, self.restored_step, self.part_offset, _ = HEAD.unpack_from(data or bytes(HEAD.size))
+        kind, version, self.restored_step, _, _ = HEAD.unpack_from(data or bytes(HEAD.size))
         if (kind, version) != (WELCOME, VERSION):
             raise SystemExit(f"onward: {os.path.dirname(__file__)} is not of the release of onward-torchrun")
         self._socket.settimeout(None)
         self._poll.register(self._socket, select.POLLIN)
         self.facts.update(json.loads(data[HEAD.size:]))
-        self.spill_descriptor, *self.part_descriptors = descriptors
+        self.spill_descriptor, *self.preamble_descriptors = descriptors
         self.stage = IN_REPEATED_SETUP if self.restored_step else IN_NEW_STEP
 
     @property
@@ -132,13 +133,15 @@ class Member:
         end_s = time.monotonic() + limit_s
         while self._socket.fileno() >= 0 and self._poll.poll(max(0.0, end_s - time.monotonic()) * 1000):
             try:
-                data, descriptors = self._receive(2)
+                data, descriptors = self._receive(3)
                 kind, code, answered, flag, _ = HEAD.unpack_from(data)
             except (OSError, struct.error):
                 self.lose()
                 break
             if kind == SAVE and answered == step != self._unanswered and len(descriptors) == 2:
                 self._target = Target(*TARGET.unpack_from(data, HEAD.size), *descriptors)
+            elif kind == STATE and len(descriptors) == 3:
+                self._state = flag, descriptors
             else:
                 for each in descriptors:
                     os.close(each)
@@ -146,6 +149,13 @@ class Member:
                 self._is_writing = bool(code)
                 return kind, bool(flag)
         return None
+
+    def await_state(self) -> Tuple[int, List[int]]:
+        """Returns where the restored part begins, and the files of STATE. The state may still travel."""
+        if not self._state:
+            self._await_answer(self.restored_step, _STATE_S)
+        state, self._state = self._state, None
+        return state or self.fail_restore("the saved state has not reached the script")
 
     def end_step(self, step: int, place: int, can_save: bool, loss: Optional[float]) -> Tuple[int, bool]:
         """Returns GO or SAVE, and that message's flag.

@@ -49,6 +49,14 @@ def read_table(memory: Any, start: int = 0) -> Tuple[int, List[Tuple[bytes, int,
     return size, table
 
 
+def read_preamble(descriptor: int) -> Tuple[Any, bytes]:
+    """Takes the file of WELCOME. Returns the manifest, and the record of the script's files."""
+    with open(descriptor, "rb") as file:
+        data = file.read()
+    manifest, files = (data[begin:begin + size] for _, begin, size in read_table(data)[1][:FIRST_DATA])
+    return json.loads(manifest), files
+
+
 def _align(offset: int) -> int:
     return -(-offset // _ALIGNMENT) * _ALIGNMENT
 
@@ -112,17 +120,15 @@ class Snapshot:
         self._mappings: Dict[Tuple[int, int], Mapping] = {}
         self._generation = 0
 
-    def read(self, offset: int, descriptors: List[int]) -> Tuple[Any, bytes]:
-        """Takes the files of WELCOME. Returns the manifest, and the record of the script's files."""
-        part, *fetched = (map_file(each, os.fstat(each).st_size, mmap.MAP_PRIVATE)
-                          for each in descriptors[::2])
-        roles = _read_roles(descriptors[1]) if fetched else []
+    def open(self, offset: int, descriptors: List[int]) -> None:
+        """Takes the files of STATE."""
+        part, fetched = (map_file(each, os.fstat(each).st_size, mmap.MAP_PRIVATE)
+                         for each in descriptors[::2])
+        roles = _read_roles(descriptors[1])
         for each in descriptors:
             os.close(each)
-        self.restored = [(part, offset + begin, size) if begin else (fetched[0], roles[index][2], size)
+        self.restored = [(part, offset + begin, size) if begin else (fetched, roles[index][2], size)
                          for index, (_, begin, size) in enumerate(read_table(part, offset)[1])]
-        manifest, files = (memory[begin:begin + size] for memory, begin, size in self.restored[:FIRST_DATA])
-        return json.loads(manifest), files
 
     def lay_out(self, target: Target, sizes: Sequence[int], has_peers: bool,
                 digest: Callable[[int], bytes]) -> Tuple[bytes, List[int], int]:

@@ -20,7 +20,7 @@ from .children import line, producers
 from .doubts import Doubts
 from .output import Output, flush
 from .signals import Signals
-from .snapshot import Snapshot
+from .snapshot import Snapshot, read_preamble
 from .trackers import Trackers
 from .yields import Yields
 
@@ -63,7 +63,7 @@ class Start:
         self._said: Set[str] = set()
         self._alive_s = 0.0
         self.snapshot, self.doubts = Snapshot(), Doubts(self)
-        self.manifest, record = self.snapshot.read(self.member.part_offset, self.member.part_descriptors) \
+        self.manifest, record = read_preamble(*self.member.preamble_descriptors) \
             if self.member.restored_step > 0 else (None, None)
         self.doubts.admit(self.manifest or {})
         self.place = place.Place(self.show_life, self.manifest and self.manifest["place"])

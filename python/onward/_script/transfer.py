@@ -78,12 +78,17 @@ class Transfer:
         self._spans: List[Tuple[Any, Any]] = []  # the events around the copies on the script's streams
         self._watched: List[Tuple[Any, Any]] = []  # the bytes on the second streams, and their sums
 
+    def _await_blobs(self) -> List[Tuple[Any, int, int]]:
+        if not self._snapshot.restored:
+            self._snapshot.open(*self._start.member.await_state())
+        return self._snapshot.restored
+
     def restored(self) -> List[Any]:
-        return [self.blob(index) for index in range(len(self._snapshot.restored) - FIRST_DATA)]
+        return [self.blob(index) for index in range(len(self._await_blobs()) - FIRST_DATA)]
 
     def blob(self, index: int) -> Any:
         """Shows a blob of the restored snapshot."""
-        mapped, offset, size = self._snapshot.restored[FIRST_DATA + index]
+        mapped, offset, size = self._await_blobs()[FIRST_DATA + index]
         return torch.frombuffer(mapped, dtype=torch.uint8, offset=offset, count=size) if size else \
             torch.empty(0, dtype=torch.uint8, device="cpu")
 

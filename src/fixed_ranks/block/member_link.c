@@ -205,6 +205,12 @@ int member_link_open(struct member_link *link, int rank, int ranks, struct error
     return code;
 }
 
+void member_link_await_state(struct member_link *link, int64_t step)
+{
+    while (await_answer(link, step) != SCRIPT_STATE)
+        continue;
+}
+
 /* ---- the steps ---- */
 
 bool member_link_may_pass(const struct member_link *link, int64_t step)

@@ -23,6 +23,8 @@ struct member_link {
 
 /* Reports to the launcher as a rank, and waits for SCRIPT_WELCOME unless it declines. */
 int member_link_open(struct member_link *link, int rank, int ranks, struct error *error);
+/* Waits for the SCRIPT_STATE of a restore. */
+void member_link_await_state(struct member_link *link, int64_t step);
 
 void member_link_send(struct member_link *link, struct wire_head head, const void *bytes,
                       size_t size);

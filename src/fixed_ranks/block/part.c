@@ -13,8 +13,9 @@
 
 #define MANIFEST_HEAD "{\"block\": 1, \"program\": \""
 
-enum { MANIFEST_BLOB, FILES_BLOB, ITEMS_BLOB, BLOB_COUNT };
-enum { PART_FD = 1, ROLES_FD, FETCHED_FD }; /* of a SCRIPT_WELCOME */
+enum { ITEMS_BLOB = SCRIPT_FIRST_DATA_BLOB, BLOB_COUNT };
+enum { PREAMBLE_FD = 1 };               /* of a SCRIPT_WELCOME */
+enum { PART_FD, ROLES_FD, FETCHED_FD }; /* of a SCRIPT_STATE */
 enum { TABLE_BYTES = 2 * SCRIPT_PART_ALIGNMENT, MANIFEST_BYTES = 64, FIRST_GAP_BYTES = 4096 };
 enum { PIECE_BYTES = 16 << 20 };
 
@@ -82,9 +83,9 @@ enum script_saved part_end(struct part_writer *writer, uint64_t program_digest, 
         char *manifest = (char *)part + TABLE_BYTES;
         *part = (struct script_part){SCRIPT_PART_MAGIC, fits ? align(writer->end) : TABLE_BYTES,
                                      BLOB_COUNT};
-        part->blobs[MANIFEST_BLOB] =
+        part->blobs[SCRIPT_MANIFEST_BLOB] =
             (struct script_blob){.offset = fits * TABLE_BYTES, .size = record_at - TABLE_BYTES};
-        part->blobs[FILES_BLOB] =
+        part->blobs[SCRIPT_FILES_BLOB] =
             (struct script_blob){.offset = fits * record_at, .size = record_bytes};
         part->blobs[ITEMS_BLOB] =
             (struct script_blob){.offset = fits * items_at, .size = writer->end - items_at};
@@ -123,43 +124,54 @@ static const char *map(struct restored_part *restored, int index, int fd, uint64
 }
 
 /* Items that are equal on several ranks are stored once, and the member has fetched them. */
-static const char *find_fetched(struct restored_part *restored, const struct wire_message *welcome,
+static const char *find_fetched(struct restored_part *restored, const struct wire_message *state,
                                 uint64_t size)
 {
     struct script_blob_role role;
     uint64_t left_bytes = 0;
-    if (pread(welcome->fds[ROLES_FD], &role, sizeof role, ITEMS_BLOB * sizeof role) != sizeof role)
+    if (pread(state->fds[ROLES_FD], &role, sizeof role, ITEMS_BLOB * sizeof role) != sizeof role)
         return NULL;
-    const char *items =
-        map(restored, 1, welcome->fds[FETCHED_FD], role.fetched_offset, &left_bytes);
+    const char *items = map(restored, 2, state->fds[FETCHED_FD], role.fetched_offset, &left_bytes);
     return left_bytes >= size ? items : NULL;
 }
 
-int part_restore(struct restored_part *restored, const struct wire_message *welcome,
-                 struct error *error)
+int part_read_preamble(struct restored_part *restored, const struct wire_message *welcome,
+                       struct error *error)
 {
     uint64_t size = 0;
     char digest[17] = "";
-    *restored = (struct restored_part){.record = NULL};
-    if (welcome->fds[PART_FD] < 0)
+    *restored = (struct restored_part){.is_restored = welcome->fds[PREAMBLE_FD] >= 0};
+    if (!restored->is_restored)
         return ONWARD_OK;
-    const char *bytes = map(restored, 0, welcome->fds[PART_FD], (uint64_t)welcome->head.b, &size);
+    const char *bytes = map(restored, 0, welcome->fds[PREAMBLE_FD], 0, &size);
     const struct script_part *part = (const void *)bytes;
     if (!bytes)
         return error_set_errno(error, ONWARD_ERR_MEMORY, errno, "the saved state");
-    if (!script_part_is_whole(part, size) || part->blob_count != BLOB_COUNT ||
-        part->blobs[MANIFEST_BLOB].size < MANIFEST_BYTES ||
-        memcmp(bytes + part->blobs[MANIFEST_BLOB].offset, MANIFEST_HEAD, strlen(MANIFEST_HEAD)) !=
-            0)
+    if (script_part_preamble_bytes(part, size) == 0 || part->blob_count != BLOB_COUNT ||
+        part->blobs[SCRIPT_MANIFEST_BLOB].size < MANIFEST_BYTES ||
+        memcmp(bytes + part->blobs[SCRIPT_MANIFEST_BLOB].offset, MANIFEST_HEAD,
+               strlen(MANIFEST_HEAD)) != 0)
         return error_set(error, ONWARD_ERR_CORRUPT,
                          "the saved state: expected that of a program with ONWARD_STATE");
-    const struct script_blob *files = &part->blobs[FILES_BLOB], *items = &part->blobs[ITEMS_BLOB];
-    memcpy(digest, bytes + part->blobs[MANIFEST_BLOB].offset + strlen(MANIFEST_HEAD), 16);
+    const struct script_blob *files = &part->blobs[SCRIPT_FILES_BLOB];
+    memcpy(digest, bytes + part->blobs[SCRIPT_MANIFEST_BLOB].offset + strlen(MANIFEST_HEAD), 16);
     restored->program_digest = strtoull(digest, NULL, 16);
-    restored->record = files->offset && files->size ? bytes + files->offset : NULL;
-    restored->record_bytes = restored->record ? files->size : 0;
+    restored->record = files->size ? bytes + files->offset : NULL;
+    restored->record_bytes = files->size;
+    return ONWARD_OK;
+}
+
+/* The member has checked that the part is whole, and begins with the preamble. */
+int part_find_items(struct restored_part *restored, const struct wire_message *state,
+                    struct error *error)
+{
+    uint64_t size = 0;
+    const char *bytes = map(restored, 1, state->fds[PART_FD], (uint64_t)state->head.b, &size);
+    if (!bytes)
+        return error_set_errno(error, ONWARD_ERR_MEMORY, errno, "the saved state");
+    const struct script_blob *items = &((const struct script_part *)bytes)->blobs[ITEMS_BLOB];
     restored->items = (struct items){items->offset ? bytes + items->offset
-                                                   : find_fetched(restored, welcome, items->size),
+                                                   : find_fetched(restored, state, items->size),
                                      items->size};
     return restored->items.next ? ONWARD_OK
                                 : error_set(error, ONWARD_ERR_CORRUPT,

@@ -30,6 +30,7 @@ enum script_saved part_end(struct part_writer *writer, uint64_t program_digest, 
                            size_t record_bytes);
 
 struct restored_part {
+    bool is_restored;
     struct items items;
     const void *record; /* NULL: none */
     size_t record_bytes;
@@ -37,12 +38,15 @@ struct restored_part {
     struct {
         char *base;
         size_t size;
-    } mappings[2];
+    } mappings[3];
 };
 
-/* Maps the files of a SCRIPT_WELCOME. Without them there is nothing to load. */
-int part_restore(struct restored_part *restored, const struct wire_message *welcome,
-                 struct error *error);
+/* Maps the preamble of a SCRIPT_WELCOME. Without one there is nothing to load. */
+int part_read_preamble(struct restored_part *restored, const struct wire_message *welcome,
+                       struct error *error);
+/* Maps the files of a SCRIPT_STATE. */
+int part_find_items(struct restored_part *restored, const struct wire_message *state,
+                    struct error *error);
 void part_release(struct restored_part *restored);
 
 #endif

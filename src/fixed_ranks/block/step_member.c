@@ -123,17 +123,17 @@ void block_after_init(void)
     stack_dump_offer();
     rank.step = rank.first_step = link->message.head.a;
     rank.drill_steps = drill_steps ? strtoll(drill_steps, NULL, 10) : 0;
-    phases_check(part_restore(&rank.restored, &link->message, &rank.error), &rank.error);
+    phases_check(part_read_preamble(&rank.restored, &link->message, &rank.error), &rank.error);
     wire_close_fds(&link->message);
     rank.program_digest = start.rank == 0 ? digest_program() : 0;
-    if (rank.restored.items.next && rank.restored.program_digest != rank.program_digest)
+    if (rank.restored.is_restored && rank.restored.program_digest != rank.program_digest)
         member_link_say(link, (struct wire_head){.kind = SCRIPT_WARNING, .code = 1},
                         "the program has been built anew since its state was saved, and the task "
                         "goes on with the new one: check that it computes the same");
     start.number = link->start;
     start.record = rank.restored.record;
     start.record_bytes = rank.restored.record_bytes;
-    phases_begin(&start, rank.restored.items);
+    phases_begin(&start, rank.restored.is_restored);
 }
 
 void block_before_finalize(void)
@@ -157,6 +157,17 @@ void member_end_loop(bool ends_step)
 
 /* ---- the block ---- */
 
+struct items member_await_items(void)
+{
+    onward_files_suspend();
+    member_link_await_state(&rank.link, rank.step);
+    int code = part_find_items(&rank.restored, &rank.link.message, &rank.error);
+    wire_close_fds(&rank.link.message);
+    onward_files_resume();
+    phases_check(code, &rank.error);
+    return rank.restored.items;
+}
+
 /* An earlier release has stored no shared pointers. */
 bool member_set_pointers(void)
 {
@@ -172,7 +183,7 @@ bool member_set_pointers(void)
 
 bool member_begin_loop(void)
 {
-    if (!rank.restored.items.next)
+    if (!rank.restored.is_restored)
         return false;
     part_release(&rank.restored);
     member_link_send(&rank.link, (struct wire_head){.kind = SCRIPT_ARRIVED}, NULL, 0);

@@ -16,6 +16,8 @@ onward_torchrun_SOURCES = \
 	src/fixed_ranks/member/protocol.h \
 	src/fixed_ranks/member/rank_process.c \
 	src/fixed_ranks/member/rank_process.h \
+	src/fixed_ranks/member/rank_start.c \
+	src/fixed_ranks/member/rank_start.h \
 	src/fixed_ranks/member/rank_watch.c \
 	src/fixed_ranks/member/rank_watch.h \
 	src/fixed_ranks/member/retries.c \

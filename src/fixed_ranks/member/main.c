@@ -4,7 +4,6 @@
 #include "base/say.h"
 #include "fixed_ranks/command/rank_options.h"
 #include "fixed_ranks/member/member.h"
-#include "runtime/rounds.h"
 #include "runtime/state/host_room.h"
 #include "runtime/state/state.h"
 #include "runtime/verify/verify.h"
@@ -26,14 +25,15 @@ static int take_part(struct onward_options *options, struct rank_processes *proc
         return code;
     }
     ow->served = served;
-    struct retries retries = retries_read(ow->run.path);
     verify_release(ow); /* No second worker has a rank's state, so nothing can be compared. */
     if (!onward_is_controller(ow))
         host_room_clear(ow, 0);
-    own_state_declare_lent(ow, retries.refused_incarnation); /* A failure ends the task below. */
-    if ((onward_is_controller(ow) ? onward_control(ow) : next_await_role(ow)) == ONWARD_STEP) {
+    struct member *member = member_open(ow, processes);
+    if (onward_is_controller(ow)) {
+        onward_control(ow);
+    } else if (member_await_role(member)) {
         (void)checkpoint_may_thread(); /* This loads HDF5, which would count as a copy's cost. */
-        member_work(ow, processes, retries);
+        member_work(member);
     }
     return onward_close(ow);
 }

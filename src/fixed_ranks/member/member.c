@@ -15,25 +15,22 @@
  * A member with several ranks answers each as it asks, and meets the others after the last. */
 #include "fixed_ranks/member/member.h"
 
-#include <jansson.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/doubt.h"
 #include "base/message.h"
-#include "fixed_ranks/command/rank_address.h"
 #include "fixed_ranks/member/failure.h"
 #include "fixed_ranks/member/news.h"
-#include "fixed_ranks/member/placement.h"
+#include "fixed_ranks/member/rank_start.h"
 #include "fixed_ranks/member/timeouts.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
+#include "runtime/rounds.h"
 #include "runtime/state/state.h"
 #include "runtime/worker/worker.h"
 #include "store/checkpoint/checkpoint.h"
-#include "store/rundir/rundir_completion.h"
 
 enum { FIRST_PAUSE_NS = 250000, MOST_DOUBLINGS = 6, REST_AGAIN_NS = 200000000 };
 
@@ -52,36 +49,6 @@ static const double untrained_s = 600;
 static void answer(const struct rank *rank, struct wire_head head)
 {
     wire_send(rank->process->socket, head, NULL, 0, NULL, 0);
-}
-
-static void welcome(struct member *member, struct rank *rank)
-{
-    struct onward *ow = member->ow;
-    bool has_disk;
-    int spill_fd = room_open_spill(&member->room, &has_disk);
-    failure_check(member, spill_fd < 0 ? ow->error.code : ONWARD_OK);
-    json_t *facts = json_pack(
-        "{s:b, s:i, s:i, s:I, s:b, s:b, s:s?, s:I}", "has_disk", has_disk, "rank",
-        rank->process->rank, "ranks", (int)served_total(&ow->served, (uint32_t)ow->role.size),
-        "start", (json_int_t)ow->run.incarnation, "is_careful", member->retries.attempt > 0,
-        "is_unchecked", doubt_is_accepted(), "drill", getenv(SCRIPT_DRILL_VARIABLE), "rewound",
-        (json_int_t)rundir_read_rewind_at(ow->run.path));
-    char *text = json_dumps(facts, JSON_COMPACT);
-    json_decref(facts);
-    if (!text)
-        failure_check(member,
-                      error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to start the script"));
-    const struct own_file *part = own_state_restored_file(ow, rank->part);
-    const int fds[] = {spill_fd, part->fd, member->snapshot.ranks[rank->part].roles_fd,
-                       member->snapshot.fetched_fd};
-    struct wire_head head = {.kind = SCRIPT_WELCOME,
-                             .code = SCRIPT_VERSION,
-                             .a = member->restored_step,
-                             .b = (int64_t)part->offset};
-    wire_send(rank->process->socket, head, text, text ? strlen(text) : 0, fds, part->base ? 4 : 1);
-    close(spill_fd);
-    free(text);
-    rank->is_welcomed = true;
 }
 
 /* A new copy would displace the one that a second attempt needs, so it waits until the restore is
@@ -168,6 +135,7 @@ static bool pause_in_meeting(void *context, uint32_t turn)
     rank_processes_wait(
         member->processes,
         (int64_t)FIRST_PAUSE_NS << (turn / 4 < MOST_DOUBLINGS ? turn / 4 : MOST_DOUBLINGS), false);
+    rank_start_greet(member);
     failure_look_for_end(member);
     watch_ranks(member);
     return poll_task(member);
@@ -249,8 +217,6 @@ static void take_snapshot(struct member *member, struct rank *rank)
 static void hear_rank(struct member *member, struct rank *rank)
 {
     int32_t kind = rank->awaited == AWAITS_STEP ? SCRIPT_STEP : SCRIPT_SAVED;
-    if (rank->process->socket >= 0 && !rank->is_welcomed)
-        welcome(member, rank);
     while (rank_process_receive(member->processes, rank->process, &member->message)) {
         weights_take_message(&rank->weights, &member->message);
         if (failure_take_message(member, rank) && member->message.head.kind == kind) {
@@ -299,6 +265,7 @@ static bool hear_ranks(struct member *member)
     if (is_in_setup && clock_now_s() < member->alive_s + options_start_limit_s())
         mark_place(member->ow, BEAT_FINAL);
     rank_processes_wait(member->processes, waits ? IDLE_NS : 0, true);
+    rank_start_greet(member);
     for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++)
         hear_rank(member, rank);
     failure_look_for_end(member);
@@ -502,6 +469,7 @@ static void note_verified(struct member *member, const int64_t values[MEET_COUNT
     if (member->ow->role.rank == 0)
         retries_succeed(member->ow->run.path, member->retries);
     member->retries.attempt = 0;
+    member->retries.awaits_state = false;
 }
 
 static int map_snapshots(struct member *member)
@@ -701,85 +669,47 @@ static void await_step_end(struct member *member)
     }
 }
 
-static int publish_files(void *context, uint32_t part, struct error *error)
-{
-    const struct member *member = context;
-    const struct snapshot_rank *rank = &member->snapshot.ranks[part];
-    return step_rank_publish_files(&member->processes->step, member->ow->run.path, rank->number,
-                                   rank->part, error);
-}
-
-static bool admit_ranks(struct member *member)
-{
-    struct onward *ow = member->ow;
-    int64_t nothing = 0;
-    if (!failure_check(member, background_for_each(member->snapshot.count, publish_files, member,
-                                                   &ow->error)) ||
-        !team_max(&member->team, &nothing, 1))
-        return failure_check(member, ONWARD_ERR_LOST);
-    if (ow->role.rank == 0)
-        step_rank_announce();
-    return true;
-}
-
-static bool start(struct member *member, struct rank_order *order)
-{
-    struct onward *ow = member->ow;
-    struct snapshot *snapshot = &member->snapshot;
-    const struct rank_settings *settings = member->processes->settings;
-    int64_t port = ow->role.rank > 0 ? 0 : settings->port ? settings->port : rank_free_port();
-    member->has_restored = epoch_action(ow)->source != SOURCE_FRESH;
-    if (!failure_check(member, snapshot_open(snapshot, ow)) ||
-        !failure_check(member, room_open(&member->room, ow, &ow->error)) ||
-        !team_max(&member->team, &port, 1))
-        return false;
-    order->port = (uint32_t)port;
-    for (uint32_t i = 0; member->has_restored && i < snapshot->count; i++) {
-        const struct own_file *file = own_state_restored_file(ow, i);
-        snapshot->ranks[i].part = (struct script_part *)(file->base + file->offset);
-        snapshot->ranks[i].room_bytes = file->size;
-    }
-    return failure_check(member, rank_processes_begin(member->processes, order, &ow->error)) &&
-           (!member->has_restored ||
-            failure_check(member, snapshot_restore(snapshot, ow, &member->team))) &&
-           (!member->processes->is_of_step || admit_ranks(member));
-}
-
-void member_work(struct onward *ow, struct rank_processes *processes, struct retries retries)
+struct member *member_open(struct onward *ow, struct rank_processes *processes)
 {
     static struct member member;
-    struct rank_order order;
-    struct onward_role role;
     member = (struct member){.ow = ow,
                              .processes = processes,
                              .ranks_end = member.ranks,
-                             .retries = retries,
-                             .team = {ow->role.comm, pause_in_meeting, &member},
-                             .has_room = true,
-                             .begun_s = clock_now_s(),
-                             .alive_s = clock_now_s(),
-                             .restored_step = ow->complete_step};
-    for (uint32_t i = 0; i < own_state_shard_count(ow); i++)
-        *member.ranks_end++ = (struct rank){
-            .part = i,
-            .process = rank_processes_add(processes, (int32_t)own_state_shard(ow, i).index),
-            .is_verified = ow->complete_step == 0};
+                             .retries = retries_read(ow->run.path),
+                             .has_room = true};
+    /* A failure ends the task at the first change of the lineup. */
+    own_state_declare_lent(ow, member.retries.refused_incarnation, rank_start_early, &member);
+    return &member;
+}
+
+bool member_await_role(struct member *member)
+{
+    int verdict = next_await_role(member->ow);
+    rank_start_end_thread(member);
+    return verdict == ONWARD_STEP;
+}
+
+void member_work(struct member *member)
+{
+    struct onward *ow = member->ow;
+    struct onward_role role;
+    member->team = (struct team){ow->role.comm, pause_in_meeting, member};
+    member->begun_s = member->alive_s = clock_now_s();
     mark_place(ow, BEAT_FINAL); /* Only --hang limits the setup, after --start-limit. */
-    bool has_whole_nodes = placement_find(ow, processes->settings, &order);
-    if (processes->is_of_step ? processes->step.number == 0 : !has_whole_nodes)
-        await_replacement(&member);
-    else if (start(&member, &order))
-        while (follow_step(&member))
+    if (!rank_start_take_role(member))
+        await_replacement(member);
+    else if (rank_start_finish(member))
+        while (follow_step(member))
             ;
-    await_step_end(&member);
-    rank_processes_close(processes);
-    room_close(&member.room);
+    await_step_end(member);
+    rank_processes_close(member->processes);
+    room_close(&member->room);
     atomic_store(&ow->marks.now.program, 0);
-    if (!member.is_over)
+    if (!member->is_over)
         onward_finish(ow);
     for (int verdict; (verdict = onward_next(ow, &role)) > ONWARD_DONE;) {
         if (verdict == ONWARD_STEP) /* The lineup has changed, which fixed ranks cannot follow. */
-            failure_exit(&member, SIGKILL, 0);
+            failure_exit(member, SIGKILL, 0);
         if (verdict == OWN_STATE_WANTED)
             own_state_pass(ow);
     }

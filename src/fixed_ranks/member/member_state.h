@@ -1,4 +1,4 @@
-/* member_state.h - a member and its ranks, as member.c and failure.c share them. */
+/* member_state.h - a member and its ranks, as the files of this folder share them. */
 #ifndef FIXED_RANKS_MEMBER_STATE_H
 #define FIXED_RANKS_MEMBER_STATE_H
 
@@ -48,6 +48,9 @@ struct rank {
     enum script_stage stage;           /* in which it came */
     struct weights weights;            /* of the newest snapshot */
     int cause;                         /* the field b of SCRIPT_FAILS */
+    struct script_part
+        *preamble; /* of the restored part, until the rank has all of that; or NULL */
+    uint64_t preamble_bytes;
     bool is_welcomed, has_arrived, has_stepped;
     bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
 };
@@ -58,6 +61,14 @@ struct member {
     struct rank ranks[JOB_STEP_MAX_MEMBER_RANKS], *ranks_end;
     struct rank_watch watch;
     struct retries retries;
+    struct {
+        bool has_begun, has_state; /* The ranks may be welcomed; they may load. */
+        int64_t incarnation;
+        int32_t worker;
+        struct background_task thread; /* has the ranks to itself until the change has ended */
+        bool has_thread;
+        atomic_bool has_change_ended;
+    } start; /* rank_start.c */
     struct snapshot snapshot;
     struct room room;
     bool has_room; /* All ranks had a file for a copy, at the last meeting. */

@@ -23,10 +23,10 @@ static bool has_whole_nodes(const struct seats *seats, uint32_t per_node)
     return true;
 }
 
-bool placement_find(const struct onward *ow, const struct rank_settings *settings,
-                    struct rank_order *order)
+bool placement_find(const struct onward *ow, const struct own_lineup *lineup,
+                    const struct rank_settings *settings, struct rank_order *order)
 {
-    uint32_t rank = (uint32_t)ow->role.rank, ranks = (uint32_t)ow->role.size;
+    uint32_t rank = (uint32_t)lineup->worker, ranks = (uint32_t)ow->options.fixed_ranks;
     uint32_t per_node = settings->per_worker;
     *order = (struct rank_order){
         .name = {rank, (uint32_t)ow->run.incarnation},
@@ -37,8 +37,8 @@ bool placement_find(const struct onward *ow, const struct rank_settings *setting
         .group_world_size = ranks / per_node,
         .restarts = (uint32_t)(ow->run.incarnation - 1 - script_record_own_restarts(ow->run.path)),
         .max_restarts = settings->max_restarts};
-    rank_find_address(seats_of_rank(&ow->seats, 0)->host, ranks == per_node, order->address);
+    rank_find_address(seats_of_rank(lineup->seats, 0)->host, ranks == per_node, order->address);
     if (settings->address)
         snprintf(order->address, sizeof order->address, "%s", settings->address);
-    return has_whole_nodes(&ow->seats, per_node);
+    return has_whole_nodes(lineup->seats, per_node);
 }

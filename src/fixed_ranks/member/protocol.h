@@ -10,17 +10,19 @@
 /* The launcher sets this for the members, beside the variables of base/job_step.h. */
 #define SCRIPT_WAIT_VARIABLE "ONWARD_SCRIPT_WAIT_S" /* for the replacement of a lost host */
 
-enum { SCRIPT_VERSION = 2, SCRIPT_TEXT_BYTES = 960 };
+enum { SCRIPT_VERSION = 3, SCRIPT_TEXT_BYTES = 960 };
 
 enum script_message {
     /* From the member. */
     SCRIPT_WELCOME = 1, /* code: SCRIPT_VERSION; a: the restored step; JSON; the file for spills.
- A restore adds the part, which begins at byte b, the roles, and the fetched blobs */
+ A restore adds a file with the preamble of the part */
     SCRIPT_GO,          /* answers SCRIPT_STEP; a: its step; b: a save is due soon */
     SCRIPT_SAVE,    /* the same, and asks for a snapshot; b: the script then waits for SCRIPT_GO;
                        code: 1 if it waits for no answer until the member has written the copy;
  struct script_target; two files: the snapshot, and the roles */
     SCRIPT_WITNESS, /* comes in place of that SCRIPT_GO: all ranks have their snapshot for a stop */
+    SCRIPT_STATE,   /* follows the SCRIPT_WELCOME of a restore; a: the step; three files: the part,
+                       which begins at byte b, the roles, and the fetched blobs */
     /* From the script. */
     SCRIPT_ARRIVED = 16, /* A restoring script has loaded its state; code: 1 if no witness step
  follows. */

@@ -16,7 +16,8 @@ struct retries retries_read(const char *run)
     json_t *root = run_file_load(run, file_name); /* A missing file gives zeros. */
     struct retries retries = {(int)json_integer_value(json_object_get(root, "attempt")),
                               json_integer_value(json_object_get(root, "refused_incarnation")),
-                              json_integer_value(json_object_get(root, "refused_step"))};
+                              json_integer_value(json_object_get(root, "refused_step")),
+                              json_is_true(json_object_get(root, "awaits_state"))};
     json_decref(root);
     return retries;
 }
@@ -24,9 +25,10 @@ struct retries retries_read(const char *run)
 static bool save(const char *run, struct retries retries)
 {
     struct error error;
-    json_t *root = json_pack("{s:i, s:I, s:I}", "attempt", retries.attempt, "refused_incarnation",
-                             (json_int_t)retries.refused_incarnation, "refused_step",
-                             (json_int_t)retries.refused_step);
+    json_t *root =
+        json_pack("{s:i, s:I, s:I, s:b}", "attempt", retries.attempt, "refused_incarnation",
+                  (json_int_t)retries.refused_incarnation, "refused_step",
+                  (json_int_t)retries.refused_step, "awaits_state", retries.awaits_state);
     if (run_file_save(run, file_name, root, &error) == ONWARD_OK)
         return true;
     say("%s", error.text);
@@ -69,6 +71,12 @@ bool retries_doubt(const char *run, struct retries retries, int64_t incarnation,
            retries_advance(run, retries, incarnation, step, reason);
 }
 
+void retries_await_state(const char *run, struct retries retries)
+{
+    retries.awaits_state = true;
+    save(run, retries);
+}
+
 void retries_give_up(const char *run, struct retries retries)
 {
     if (retries.refused_step > 0)
@@ -78,6 +86,6 @@ void retries_give_up(const char *run, struct retries retries)
 
 void retries_succeed(const char *run, struct retries retries)
 {
-    if (retries.attempt > 0)
+    if (retries.attempt > 0 || retries.awaits_state)
         save(run, (struct retries){.refused_incarnation = retries.refused_incarnation});
 }

@@ -18,6 +18,7 @@ struct retries {
     int attempt;
     int64_t refused_incarnation; /* local copies up to this incarnation are skipped; 0: none */
     int64_t refused_step;        /* the checkpoint that is marked as failed; 0: none */
+    bool awaits_state;           /* The ranks start only once the whole state has been read. */
 };
 
 struct retries retries_read(const char *run);
@@ -28,6 +29,9 @@ bool retries_advance(const char *run, struct retries retries, int64_t incarnatio
 /* The same without a proof. An older state has failed if it gives any cause for doubt. */
 bool retries_doubt(const char *run, struct retries retries, int64_t incarnation, int64_t step,
                    const char *reason);
+/* The ranks have started early, for a state that could not be read. The next start may try the same
+ * state again, since an I/O error rules out nothing for good. */
+void retries_await_state(const char *run, struct retries retries);
 /* Lets a resume begin with attempt 0, and with the newest state. */
 void retries_give_up(const char *run, struct retries retries);
 void retries_succeed(const char *run, struct retries retries);

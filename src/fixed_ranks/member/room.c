@@ -42,13 +42,13 @@ void room_close(struct room *room)
         snapshot_files_close(&room->ranks[i].files);
 }
 
-int room_open_spill(struct room *room, bool *has_disk)
+int room_open_spill(const struct onward *ow, bool *has_disk, struct error *error)
 {
-    int fd = host_room_open_unnamed(room->ow, STORAGE_DISK, NULL);
+    int fd = host_room_open_unnamed(ow, STORAGE_DISK, NULL);
     *has_disk = fd >= 0;
     if (fd < 0)
-        fd = host_room_open_unnamed(room->ow, STORAGE_NOWHERE, NULL);
-    return fd >= 0 ? fd : host_room_open_unnamed(room->ow, STORAGE_LOCAL, &room->ow->error);
+        fd = host_room_open_unnamed(ow, STORAGE_NOWHERE, NULL);
+    return fd >= 0 ? fd : host_room_open_unnamed(ow, STORAGE_LOCAL, error);
 }
 
 /* The script may run in another control group than its member, and each of them reserves pages. */

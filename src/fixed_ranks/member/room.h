@@ -46,8 +46,8 @@ struct room {
 int room_open(struct room *room, struct onward *ow, struct error *error);
 /* Removes the files' own names. The copies stay. */
 void room_close(struct room *room);
-/* Returns the file for _script/spill.py, on the local disk if there is one; -1 with ow->error. */
-int room_open_spill(struct room *room, bool *has_disk);
+/* Returns the file for _script/spill.py, on the local disk if there is one; -1 with an error. */
+int room_open_spill(const struct onward *ow, bool *has_disk, struct error *error);
 /* Call this often, with each script in turn. Gives memory back when the scripts need it. */
 void room_watch(struct room *room, pid_t script);
 /* Call this if SIGKILL has ended the script. After a kill for memory the next start takes none. */

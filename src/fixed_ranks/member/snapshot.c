@@ -16,8 +16,6 @@
 
 /* Each member learns of all ranks' large blobs. Smaller ones are not worth an entry there. */
 enum { LARGE_BYTES = 16384 };
-/* The manifest and the record of the files come before it, and always stay in their part. */
-enum { FIRST_DATA_BLOB = 2 };
 
 /* A blob of some rank that has a digest. */
 struct holding {
@@ -160,7 +158,8 @@ static bool is_small(const struct script_part *part)
 static void add_digests(struct script_part *part)
 {
     for (struct script_blob *blob = part->blobs; blob < part->blobs + part->blob_count; blob++) {
-        if (blob->size < LARGE_BYTES || blob->offset == 0 || blob < part->blobs + FIRST_DATA_BLOB)
+        if (blob->size < LARGE_BYTES || blob->offset == 0 ||
+            blob < part->blobs + SCRIPT_FIRST_DATA_BLOB)
             continue;
         XXH128_hash_t digest = XXH3_128bits((char *)part + blob->offset, blob->size);
         blob->digest[0] = digest.low64;

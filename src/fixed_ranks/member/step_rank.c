@@ -19,7 +19,6 @@
 #include "store/io/file.h"
 
 enum { PIDFD_OPEN_CALL = 434, END_LOOKS = 10, END_LOOK_NS = 2000000 };
-enum { FILES_BLOB = 1 }; /* as in python/onward/_script/snapshot.py */
 
 bool step_rank_open(struct step_rank *step)
 {
@@ -122,8 +121,7 @@ int step_rank_publish_files(const struct step_rank *step, const char *run, int r
                             const struct script_part *part, struct error *error)
 {
     char name[64], folder[PATH_MAX], path[PATH_MAX];
-    const struct script_blob *blob =
-        part && part->blob_count > FILES_BLOB ? &part->blobs[FILES_BLOB] : NULL;
+    const struct script_blob *blob = part ? &part->blobs[SCRIPT_FILES_BLOB] : NULL;
     int code = file_join(folder, sizeof folder, run, "files", error);
     if (code == ONWARD_OK) /* The folder will hold bytes of the user's files. */
         (void)mkdir(folder, 0700);

@@ -140,11 +140,17 @@ static void warn(const char *text)
     worker_warn(world.ow, text);
 }
 
-static void begin_phases(struct onward *ow)
+struct items member_await_items(void)
 {
     struct items items = {.left_bytes = 0};
+    items.next = own_state_restored(world.ow, &items.left_bytes);
+    return items;
+}
+
+static void begin_phases(struct onward *ow)
+{
+    const struct items items = member_await_items();
     uint64_t size;
-    items.next = own_state_restored(ow, &items.left_bytes);
     const char *rest = items_find_rest(&items, &size);
     struct outputs_start start = {.run_directory = ow->run.path,
                                   .rank = ow->role.rank,
@@ -156,7 +162,7 @@ static void begin_phases(struct onward *ow)
         start.record = rest + sizeof world.pointers;
         start.record_bytes = size - sizeof world.pointers;
     }
-    phases_begin(&start, items);
+    phases_begin(&start, items.next != NULL);
 }
 
 static void world_finalize(void)

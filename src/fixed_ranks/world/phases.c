@@ -29,6 +29,7 @@
 
 static struct {
     enum phase now;
+    bool has_to_load;
     struct items items;
     int rank, place;
     pid_t process;
@@ -105,10 +106,10 @@ void phases_stay_alone(void)
     phases.now = PHASE_ALONE;
 }
 
-void phases_begin(const struct outputs_start *start, struct items restored)
+void phases_begin(const struct outputs_start *start, bool is_restored)
 {
     phases.now = PHASE_SETUP;
-    phases.items = restored;
+    phases.has_to_load = is_restored;
     phases.rank = start->rank;
     phases.process = getpid();
     phases.thread = pthread_self();
@@ -121,7 +122,7 @@ void phases_finalize(bool (*agree)(long long number))
 {
     bool ends_step = phases.now == PHASE_STEP; /* No block follows the last step. */
     libraries_flush();
-    if (phases.now == PHASE_SAVING || phases.items.next)
+    if (phases.now == PHASE_SAVING || phases.has_to_load)
         phases_fail(EXIT_USAGE,
                     "MPI_Finalize: expected the block ONWARD_STATE to have run to its end");
     if (!agree(member_step() + ends_step))
@@ -160,6 +161,8 @@ static void check_block(int place)
 
 static void end_setup(void)
 {
+    if (phases.has_to_load)
+        phases.items = member_await_items();
     check(outputs_end_setup(&phases.error));
     if (outputs_are_restored() && !member_set_pointers())
         phases_fail(1, "an MPI file cannot be set to its position at the copy");
@@ -173,12 +176,13 @@ bool onward_world_state(int place)
     check_block(place);
     if (before == PHASE_SETUP)
         end_setup();
-    if (before == PHASE_SETUP && phases.items.next) {
+    if (before == PHASE_SETUP && phases.has_to_load) {
         phases.now = PHASE_LOADING;
         return true;
     }
     if (before == PHASE_LOADING)
         check(items_end_load(&phases.items, &phases.error));
+    phases.has_to_load = false;
     if (before != PHASE_SAVING)
         repeated_output_pass(member_step() + (before == PHASE_STEP));
     bool saves = before == PHASE_STEP     ? member_end_step()
@@ -197,7 +201,7 @@ bool onward_world_loads(void)
 {
     if (phases.now == PHASE_SETUP)
         outputs_show();
-    return phases.items.next != NULL;
+    return phases.has_to_load;
 }
 
 /* An item's bit follows from its name, because the number of items may change. */

@@ -23,9 +23,9 @@ enum phase {
 };
 
 enum phase phases_now(void);
-/* Call one of these once MPI has started. `restored` has to stay until member_begin_loop. */
+/* Call one of these once MPI has started. */
 void phases_stay_alone(void);
-void phases_begin(const struct outputs_start *start, struct items restored);
+void phases_begin(const struct outputs_start *start, bool is_restored);
 /* Call this in MPI_Finalize. `agree` waits for all ranks, and compares their numbers. */
 void phases_finalize(bool (*agree)(long long number));
 /* Returns false without a member, also in a forked child. */
@@ -42,6 +42,8 @@ void phases_check(int code, const struct error *error);
 
 /* Returns the number of steps that are complete. */
 int64_t member_step(void);
+/* Waits for the items of a restore. They stay until member_begin_loop. */
+struct items member_await_items(void);
 /* Moves the open MPI files to their positions at the copy. Returns whether that has succeeded. */
 bool member_set_pointers(void);
 

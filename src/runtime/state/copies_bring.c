@@ -15,7 +15,7 @@
 #include "runtime/state/state.h"
 #include "store/checkpoint/slab.h"
 
-enum { PIECE_BYTES = 4 << 20 };
+enum { PIECE_BYTES = OWN_FIRST_ROUND_BYTES }; /* That round is one piece of each part. */
 
 /* A message from a holder to a worker. */
 struct piece {
@@ -396,14 +396,16 @@ static void read_ragged(struct bringing *bringing, uint64_t length, uint64_t off
 /* The receiver waits, so even a part without bytes takes one message. */
 static int send_ragged(struct bringing *bringing, int receiver)
 {
-    uint64_t length = measure_near(bringing);
+    uint64_t length = measure_near(bringing), sent = own_state_round_bytes(bringing->ow, length);
     int code = ONWARD_OK;
-    for (uint64_t offset = 0; (offset == 0 || offset < length) && code == ONWARD_OK;
+    for (uint64_t offset = 0; (offset == 0 || offset < sent) && code == ONWARD_OK;
          offset += PIECE_BYTES) {
-        *bringing->outgoing = (struct piece){.ragged = {bringing->id.shard, length, offset}};
         if (length > 0)
             read_ragged(bringing, length, offset, bringing->outgoing->bytes);
-        code = put_outgoing(bringing, receiver, ragged_piece_bytes(length, offset));
+        if (offset == 0 && bringing->is_given_up) /* No rank may start from damaged bytes. */
+            sent = 0;
+        *bringing->outgoing = (struct piece){.ragged = {bringing->id.shard, sent, offset}};
+        code = put_outgoing(bringing, receiver, ragged_piece_bytes(sent, offset));
     }
     return code;
 }
@@ -463,9 +465,9 @@ static int read_unmapped(struct bringing *bringing)
         bringing->is_near ? own_state_find(bringing->ow, bringing->id.shard) : NULL;
     if (!part || part->incoming)
         return ONWARD_OK;
-    uint64_t length = measure_near(bringing);
-    allocate_ragged(bringing, part, length);
-    for (uint64_t offset = 0; part->incoming && offset < length; offset += PIECE_BYTES)
+    uint64_t length = measure_near(bringing), wanted = own_state_round_bytes(bringing->ow, length);
+    allocate_ragged(bringing, part, wanted);
+    for (uint64_t offset = 0; part->incoming && offset < wanted; offset += PIECE_BYTES)
         read_ragged(bringing, length, offset, (char *)part->incoming + offset);
     return ONWARD_OK;
 }
@@ -507,7 +509,8 @@ static int bring_shards(struct bringing *bringing, struct array_part *scratch)
     int code = walk_shards(bringing, scratch, await_part, await_ragged);
     if (code == ONWARD_OK)
         code = walk_shards(bringing, scratch, bring_part, bring_ragged);
-    if (code == ONWARD_OK && own_state_loan(bringing->ow))
+    if (code == ONWARD_OK && own_state_loan(bringing->ow) &&
+        !own_state_is_in_first_round(bringing->ow))
         code = own_state_for_each(bringing->ow, map_near, bringing, &(struct error){0});
     if (code == ONWARD_OK && own_state_is_used(bringing->ow))
         code = walk_shards(bringing, scratch, bring_part, read_unmapped);

@@ -21,6 +21,9 @@
 /* The early copies may take a thirtieth of the time. Those of a small state also have a second. */
 enum { EARLY_COST_DIVISOR = 30, FREE_EARLY_NS = 1000000000 };
 
+/* The second round brings the bytes of the first one again, which costs a large part little. */
+enum { TWO_ROUNDS_BYTES = 4 * OWN_FIRST_ROUND_BYTES };
+
 /* Each part has one byte until it is restored or filled. */
 static int lay_out(void *context, const struct onward_role *role, struct onward_slab *slab)
 {
@@ -41,9 +44,12 @@ int own_state_declare(struct onward *ow)
     return code;
 }
 
-int own_state_declare_lent(struct onward *ow, int64_t refused_incarnation)
+int own_state_declare_lent(struct onward *ow, int64_t refused_incarnation, own_preview *preview,
+                           void *context)
 {
     ow->state->own.is_lent = true;
+    ow->state->own.preview = preview;
+    ow->state->own.preview_context = context;
     ow->state->own.refused_incarnation = refused_incarnation;
     return own_state_declare(ow);
 }
@@ -321,6 +327,36 @@ int64_t own_state_filling_ns(const struct onward *ow)
     return ow->state->own.filling_ns;
 }
 
+bool own_state_begin_first_round(struct onward *ow, uint64_t worker_bytes)
+{
+    struct own_state *own = &ow->state->own;
+    own->is_in_first_round =
+        own->preview &&
+        worker_bytes * (uint64_t)ow->options.fixed_ranks / count_ranks(ow) >= TWO_ROUNDS_BYTES;
+    return own->is_in_first_round;
+}
+
+void own_state_end_first_round(struct onward *ow, const struct own_lineup *lineup)
+{
+    struct own_state *own = &ow->state->own;
+    if (lineup->worker >= 0)
+        own->preview(own->preview_context, lineup);
+    own_state_drop_restored(ow);
+    own->preview = NULL;
+    own->is_in_first_round = false;
+}
+
+bool own_state_is_in_first_round(const struct onward *ow)
+{
+    return ow->state->own.is_in_first_round;
+}
+
+uint64_t own_state_round_bytes(const struct onward *ow, uint64_t length)
+{
+    return own_state_is_in_first_round(ow) && length > OWN_FIRST_ROUND_BYTES ? OWN_FIRST_ROUND_BYTES
+                                                                             : length;
+}
+
 struct own_part *own_state_find(const struct onward *ow, uint32_t rank)
 {
     for (uint32_t i = 0; i < ow->state->own.part_count; i++)
@@ -382,10 +418,11 @@ static int read_part(void *context, uint32_t index, struct error *error)
 {
     const struct reading *reading = context;
     struct own_part *part = &reading->ow->state->own.parts[index];
-    int code = own_state_expect(reading->ow, part,
-                                checkpoint_ragged_length(reading->stored, part->rank), error);
+    uint64_t bytes =
+        own_state_round_bytes(reading->ow, checkpoint_ragged_length(reading->stored, part->rank));
+    int code = own_state_expect(reading->ow, part, bytes, error);
     return code == ONWARD_OK
-               ? checkpoint_read_ragged(reading->stored, part->rank, part->incoming, error)
+               ? checkpoint_read_ragged(reading->stored, part->rank, part->incoming, bytes, error)
                : code;
 }
 

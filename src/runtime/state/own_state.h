@@ -14,6 +14,7 @@
 #include "store/io/image_place.h"
 
 enum { OWN_STATE_WANTED = ONWARD_FINISH + 1 };
+enum { OWN_FIRST_ROUND_BYTES = 4 << 20 };
 
 /* A part that the caller lends, in a file that becomes the copy. */
 struct own_loan {
@@ -51,6 +52,21 @@ struct own_shard {
     const struct own_loan *loan; /* NULL unless the state is lent */
 };
 
+/* A worker's place in a lineup, and the step that its parts have. */
+struct own_lineup {
+    const struct seats *seats;
+    MPI_Comm comm; /* of the workers */
+    int32_t worker;
+    int64_t step;
+    bool is_restored;
+    bool lacks_parts; /* The restore has failed on this worker. */
+};
+
+/* A large lent state comes in two rounds, so that the ranks can start while it travels. All workers
+ * call this between the rounds, and own_state_restored_file then has the first bytes of each part.
+ * The change may still end with another state, or with none. */
+typedef void own_preview(void *context, const struct own_lineup *lineup);
+
 /* own_state.c alone knows the fields. */
 struct own_state {
     int64_t step;        /* whose state the part holds; -1: none */
@@ -60,6 +76,9 @@ struct own_state {
     int64_t passed_step;         /* the step whose state the caller cannot give; -1: none */
     int64_t refused_incarnation; /* copies of this incarnation and earlier ones are not restored */
     struct own_loan loan;        /* the newest */
+    own_preview *preview;        /* NULL once it has been called */
+    void *preview_context;
+    bool is_in_first_round;
     struct own_part *parts;
     uint32_t part_count, ranks_on_host;
 };
@@ -68,7 +87,8 @@ int own_state_declare(struct onward *ow);
 /* For a member whose state lies in another process. onward_next returns OWN_STATE_WANTED before
  * every step, and before it has waited for any other worker. The caller answers with own_state_lend
  * or own_state_pass, and all workers must answer alike. */
-int own_state_declare_lent(struct onward *ow, int64_t refused_incarnation);
+int own_state_declare_lent(struct onward *ow, int64_t refused_incarnation, own_preview *preview,
+                           void *context);
 bool own_state_is_used(const struct onward *ow);
 /* Makes the parts of that worker of a new lineup, without any bytes. Errors: MEMORY. */
 int own_state_lay_out(struct onward *ow, const struct seats *seats, int32_t worker);
@@ -113,6 +133,14 @@ void own_state_pass(struct onward *ow);
 void own_state_skip_to(struct onward *ow, int64_t step);
 /* Returns how long the newest filling took; 0 in a task without such a state. */
 int64_t own_state_filling_ns(const struct onward *ow);
+
+/* Returns whether a restore of so many bytes for each worker begins with a first round. */
+bool own_state_begin_first_round(struct onward *ow, uint64_t worker_bytes);
+/* `lineup` has a worker of -1 in a member without a role. */
+void own_state_end_first_round(struct onward *ow, const struct own_lineup *lineup);
+bool own_state_is_in_first_round(const struct onward *ow);
+/* Returns how many bytes this round brings of a part with that length. */
+uint64_t own_state_round_bytes(const struct onward *ow, uint64_t length);
 
 /* In a restore each part may have a thread of its own. */
 

@@ -77,9 +77,10 @@ uint64_t checkpoint_ragged_length(const struct checkpoint_ragged *stored, uint32
 }
 
 int checkpoint_read_ragged(const struct checkpoint_ragged *stored, uint32_t rank, void *data,
-                           struct error *error)
+                           uint64_t length, struct error *error)
 {
-    const struct onward_slab slab = find_slab(stored, rank);
+    const struct onward_slab slab =
+        slab_rows(1, stored->array.dims, find_slab(stored, rank).start[0], length);
     struct checkpoint_array array = stored->array;
     array.slabs = &slab;
     array.slab_count = 1;

@@ -20,7 +20,8 @@ int checkpoint_open_ragged(const char *run, int64_t step, const struct checkpoin
                            uint32_t size, struct checkpoint_ragged **stored, struct error *error);
 void checkpoint_close_ragged(struct checkpoint_ragged *stored);
 uint64_t checkpoint_ragged_length(const struct checkpoint_ragged *stored, uint32_t rank);
+/* Reads the first `length` bytes of a rank's part. */
 int checkpoint_read_ragged(const struct checkpoint_ragged *stored, uint32_t rank, void *data,
-                           struct error *error);
+                           uint64_t length, struct error *error);
 
 #endif
