@@ -37,6 +37,7 @@ python_files = \
 	python/onward/_runtime/tested.py \
 	python/onward/_runtime/wire.py \
 	python/onward/_script/__init__.py \
+	python/onward/_script/background.py \
 	python/onward/_script/cache.py \
 	python/onward/_script/chance.py \
 	python/onward/_script/check/__init__.py \

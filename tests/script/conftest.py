@@ -161,7 +161,7 @@ class Task:
                 verdict = member.SAVE if is_saved else member.GO
                 flag = verdict == member.GO and self.is_save_near or step == stop
                 head = HEAD.pack(verdict, 0, step, flag, 0)
-                socket.send_fds(connection, [head + snapshot.TARGET.pack(0, 1 << 40, 0, 0)],
+                socket.send_fds(connection, [head + snapshot.TARGET.pack(0, 1 << 40, 0, 0, 0)],
                                 [memory, memory] if verdict == member.SAVE else [])  # It reads no roles.
             elif kind == member.SAVED and code:
                 size = int.from_bytes(os.pread(memory, 8, 16), "little")

@@ -8,7 +8,7 @@ import socket
 import struct
 import sys
 import time
-from typing import Any, Dict, Iterator, List, NoReturn, Optional, Tuple
+from typing import Any, Callable, Dict, Iterator, List, NoReturn, Optional, Tuple
 
 from .._runtime.wire import HEAD, connect_to_own_user
 from . import errors
@@ -16,9 +16,10 @@ from .files import libfiles
 from .snapshot import TARGET, Target
 
 VERSION = 3
-WELCOME, GO, SAVE, WITNESS, STATE = range(1, 6)
+WELCOME, GO, SAVE, WITNESS, STATE, PREPARE = range(1, 7)
 ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED, ENDS = range(16, 27)
 WEIGHTS = 28
+PREPARES = 32
 IN_NEW_STEP, IN_REPEATED_SETUP, IN_RESTORE, ON_PURPOSE = range(4)  # where a script fails
 PROOF, SUSPICION, REFUSAL = range(3)  # what a difference is
 RUNS_AHEAD, CAN_SAVE, CANNOT_SAVE = range(3)
@@ -39,6 +40,7 @@ class Member:
         self._poll = select.poll()
         self.facts: Dict[str, Any] = {}
         self.restored_step, self.spill_descriptor, self.stage = 0, -1, IN_NEW_STEP
+        self.take_file: Callable[[int], None] = lambda _: None  # of PREPARE; -1: no descriptor was left
         self._target: Optional[Target] = None
         self._state: Optional[Tuple[int, List[int]]] = None
         self._unanswered: Optional[int] = None
@@ -138,6 +140,9 @@ class Member:
             except (OSError, struct.error):
                 self.lose()
                 break
+            if kind == PREPARE:
+                self.take_file(descriptors[0] if descriptors else -1)
+                continue
             if kind == SAVE and answered == step != self._unanswered and len(descriptors) == 2:
                 self._target = Target(*TARGET.unpack_from(data, HEAD.size), *descriptors)
             elif kind == STATE and len(descriptors) == 3:

@@ -2,7 +2,7 @@
 import itertools
 import os
 import re
-from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
+from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple
 
 import torch
 
@@ -131,22 +131,33 @@ def mark_weights(capture: Capture, weights: List[Any]) -> bytes:
     return bytes(formats.get(each, 0) for each in range(min(max(formats, default=-1) + 1, MOST_BYTES)))
 
 
-def write_frozen(capture: Capture, models: Dict[str, Any], run: str, rank: int, ranks: int) -> None:
-    """Each rank begins at another file, so that ranks with equal weights share the writing."""
+def list_unwritten(capture: Capture, models: Dict[str, Any], run: str, rank: int,
+                   ranks: int) -> List[Tuple[str, Any]]:
+    """Returns the frozen weights without a file. Each rank begins at another one, so that ranks with equal
+    weights share the writing."""
     names = {each[0] for key in ("model", "other_model") for each in models[key].values() if each}
     wanted = sorted({checksum: data for entry, data, checksum in capture.constants.values()
                      if checksum in names or isinstance(entry.get(), torch.nn.Parameter)}.items())
-    folder, first = frozen_file.folder_of(run), len(wanted) * rank // ranks
-    for name, data in wanted[first:] + wanted[:first]:
-        if not os.path.exists(os.path.join(folder, name)):
-            os.makedirs(folder, exist_ok=True)
-            frozen_file.write(folder, name, _pieces(data))
+    first = len(wanted) * rank // ranks
+    return [each for each in wanted[first:] + wanted[:first] if not _is_written(run, each[0])]
 
 
-def _pieces(data: Any) -> Iterator[memoryview]:
+def _is_written(run: str, name: str) -> bool:
+    return os.path.exists(os.path.join(frozen_file.folder_of(run), name))
+
+
+def _pieces(data: Any, _checksum: str) -> Iterator[memoryview]:
     for piece in data.split(_PIECE_BYTES):
         on_host = piece.cpu()
         yield memory.as_buffer(on_host)
+
+
+def write_frozen(unwritten: List[Tuple[str, Any]], run: str,
+                 read: Callable[[Any, str], Iterator[memoryview]] = _pieces) -> None:
+    for name, data in unwritten:
+        if not _is_written(run, name):
+            os.makedirs(frozen_file.folder_of(run), exist_ok=True)
+            frozen_file.write(frozen_file.folder_of(run), name, read(data, name))
 
 
 def read_frozen(run: str, name: str) -> Optional[Any]:

@@ -16,7 +16,7 @@ from . import files, guard, heads, member, model, notes, omissions, rewriting
 from .data.threads import Threads
 from .place import Loop, Place
 from .snapshot import Target
-from .spill import Spill
+from .spill import LARGE_BYTES, Spill
 from .state import FORMAT, Copy, State
 from .transfer import Transfer
 from .updates import Updates
@@ -37,7 +37,7 @@ class Saver:
         self._start, self._place, self._state, self._transfer = start, where, state, transfer
         self._updates, updates.before_update = updates, self.finish
         self._saving_ns: Optional[int] = None  # what the snapshot that is under way has cost
-        self._step, self._has_frozen = 0, False
+        self._step, self._has_frozen, self._has_begun_frozen = 0, False, False
         self._threads, self._spill = threads, spill
         self._begin_s, self._light_s, self._top_s = time.monotonic(), 0.0, 0.0
         self._long_turn_note = os.path.join(start.run, "script", "long_turn")
@@ -169,6 +169,7 @@ class Saver:
     def _write(self, target: Target, step: int, checks: Dict[str, Any], has_gpu: bool,
                waits: bool) -> Optional[int]:
         """Returns the answer for the member, or None if finish() gives one."""
+        self._transfer.background.join()
         begin_ns, is_under_way = time.monotonic_ns(), False
         running = self._threads.settle()
         if running is None:
@@ -187,7 +188,8 @@ class Saver:
             self._start.member.send(member.WEIGHTS, data=model.mark_weights(capture, weights))
             if not self._has_frozen:
                 begin_ns -= time.monotonic_ns()
-                model.write_frozen(capture, models, self._start.run, self._start.rank, self._start.ranks)
+                if not self._write_frozen(capture, models, bool(target.may_be_put_off)):
+                    return member.SAVED_NOTHING
                 begin_ns, self._has_frozen = begin_ns + time.monotonic_ns(), True
             self._start.chance.note_trainers(list(capture.frames.values()))
             blobs = list(copy.blobs)
@@ -212,6 +214,25 @@ class Saver:
         if waits or not is_under_way:
             self.finish()
         return None
+
+    def _write_frozen(self, capture: Any, models: Dict[str, Any], may_be_put_off: bool) -> bool:
+        """Returns False if a thread has begun to write them. The next snapshot writes what that has missed."""
+        start = self._start
+        unwritten = model.list_unwritten(capture, models, start.run, start.rank, start.ranks)
+        if self._has_begun_frozen or not may_be_put_off or sum(data.numel() for _, data in unwritten) < LARGE_BYTES:
+            model.write_frozen(unwritten, start.run)
+            return True
+        self._has_begun_frozen = True
+        start.member.send(member.PREPARES, code=1)
+        self._transfer.background.begin(
+            lambda: model.write_frozen(unwritten, start.run, self._transfer.read_beside_steps),
+            lambda: start.member.send(member.PREPARES))
+        return False
+
+    def end(self) -> None:
+        self.finish()
+        self._transfer.background.end()
+        self._spill.background.end()
 
     def _describe_running(self, threads: List[str]) -> List[str]:
         generators = [f"the generator with the loop {loop.site} trains by turns with another loop"

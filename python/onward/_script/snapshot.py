@@ -18,7 +18,7 @@ HEAD, BLOB = struct.Struct("<16sQQ"), struct.Struct("<16sQQ")
 MAGIC = b"onward script 1\0"
 MANIFEST, FILES, FIRST_DATA = 0, 1, 2
 _ALIGNMENT = 64
-TARGET, _ROLE = struct.Struct("<QQQQ"), struct.Struct("<QQQ")
+TARGET, _ROLE = struct.Struct("<QQQQQ"), struct.Struct("<QQQ")
 _OWNS, _STORES, _OMITS = range(3)
 _LARGE_STATE_BYTES, _LARGE_BYTES = 32 << 20, 16384
 
@@ -36,6 +36,7 @@ class Target(NamedTuple):
     most_bytes: int
     dirty_bytes: int
     generation: int
+    may_be_put_off: int
     descriptor: int
     roles_descriptor: int
 
@@ -152,6 +153,17 @@ class Snapshot:
         table = b"".join(BLOB.pack(digest(index) if role != _OWNS else b"", offset, size)
                          for index, (role, offset, size) in enumerate(zip(roles, offsets, sizes)))
         return HEAD.pack(MAGIC, end, len(sizes)) + table, offsets, end
+
+    def map_ahead(self, descriptor: int) -> Mapping:
+        """Maps a file whose pages the member has reserved."""
+        status = os.fstat(descriptor)
+        key = status.st_dev, status.st_ino
+        if key in self._mappings and len(self._mappings[key].memory) < status.st_size:
+            self._mappings.pop(key).close()
+        if key not in self._mappings:
+            self._mappings[key] = Mapping(
+                map_file(descriptor, status.st_size, mmap.MAP_SHARED | _MAP_POPULATE))
+        return self._mappings[key]
 
     def reserve(self, target: Target, size: int) -> Optional[Mapping]:
         """Makes room for a part. Returns its file's mapping, unless the file lies on a disk."""

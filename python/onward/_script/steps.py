@@ -151,7 +151,7 @@ class Steps:
 
     def end(self, is_well: bool) -> None:
         """A last step that has left its loop by `break` has come to no top, and counts here."""
-        self._saver.finish()
+        self._saver.end()
         self._state.baseline = None  # Python would never finalize the objects in the lists that it holds.
         if not is_well:
             return

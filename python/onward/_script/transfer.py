@@ -9,12 +9,13 @@ import ctypes
 import hashlib
 import os
 import time
-from typing import Any, Dict, List, Sequence, Set, Tuple
+from typing import Any, Callable, Dict, Iterator, List, Sequence, Set, Tuple
 
 import torch
 
 from .._variables import memory
-from . import snapshot
+from . import member, snapshot
+from .background import Background, using_gpu
 from .snapshot import FIRST_DATA, Mapping, Target
 
 _LARGE_BYTES = 1 << 16
@@ -50,11 +51,13 @@ def _unpin(address: int, device: Any) -> None:
         torch.cuda.cudart().cudaHostUnregister(address)
 
 
-def write_pieces(descriptor: int, placed: List[Tuple[int, Any]], most_dirty_bytes: int) -> None:
+def write_pieces(descriptor: int, placed: List[Tuple[int, Any]], most_dirty_bytes: int,
+                 before_piece: Callable[[], None] = lambda: None) -> None:
     """Pages that wait for the disk count against the control group, so the file is synced as it grows."""
     dirty_bytes = 0
     for offset, data in placed:
         for begin in range(0, data.numel(), _PIECE_BYTES):
+            before_piece()
             piece = data[begin:begin + _PIECE_BYTES]
             piece = piece.contiguous() if piece.device.type == "cpu" else to_host(piece)
             snapshot.write_all(descriptor, memory.as_buffer(piece).cast("B"), offset + begin)
@@ -73,10 +76,25 @@ class Transfer:
         self.once_ns = 0  # It has spent so long on work that later snapshots into its file are spared.
         self.waited_ns = 0  # A GPU has stood still for so long, which the host's clock does not show.
         self._start, self._snapshot = start, start.snapshot
+        self.background = Background()  # Its jobs end before the next snapshot begins.
+        self._start.member.take_file = self._prepare
+        self._device: Any = None  # a GPU that has had a part of the state
         self._may_overlap = True
         self._sides: Dict[Any, Any] = {}  # the second stream of each device
         self._spans: List[Tuple[Any, Any]] = []  # the events around the copies on the script's streams
         self._watched: List[Tuple[Any, Any]] = []  # the bytes on the second streams, and their sums
+
+    def _prepare(self, descriptor: int) -> None:
+        def map_and_pin() -> None:
+            try:
+                mapping = self._snapshot.map_ahead(descriptor)
+            finally:
+                os.close(descriptor)
+            if self._device:
+                with using_gpu(self._device):
+                    _pin(mapping, self._device)
+
+        self.background.begin(map_and_pin, lambda: self._start.member.send(member.PREPARES))
 
     def _await_blobs(self) -> List[Tuple[Any, int, int]]:
         if not self._snapshot.restored:
@@ -103,6 +121,7 @@ class Transfer:
         placed = [(target.offset + offset, data) for offset, data in zip(offsets[FIRST_DATA:], blobs)
                   if offset and data.numel()]
         devices = {data.device for _, data in placed if data.is_cuda}
+        self._device = next((each.device for each in blobs if each.is_cuda), None)
         begin_ns, mapping = time.monotonic_ns(), self._snapshot.reserve(target, size)
         if mapping and devices:
             _pin(mapping, next(iter(devices)))
@@ -127,6 +146,28 @@ class Transfer:
                                     if data.device == device], updated if mapping.unpin else set())
         return bool(devices)
 
+    def _find_side(self, device: Any) -> Any:
+        if device not in self._sides:
+            self._sides[device] = torch.cuda.Stream(device)
+        return self._sides[device]
+
+    def read_beside_steps(self, data: Any, checksum: str) -> Iterator[memoryview]:
+        """For a job. The script may change or even free the bytes meanwhile, and either raises an exception."""
+        summed = memory.Sums()
+        for piece in data.split(_PIECE_BYTES):
+            self.background.check_wanted()
+            on_host = torch.empty(piece.numel(), dtype=torch.uint8, device="cpu")
+            if piece.is_cpu:
+                with open("/proc/self/mem", "rb", buffering=0) as file:
+                    os.preadv(file.fileno(), [memory.as_buffer(on_host)], piece.data_ptr())
+            else:
+                with using_gpu(piece.device), torch.cuda.stream(self._find_side(piece.device)):
+                    on_host.copy_(piece)
+            summed.add(on_host)
+            yield memory.as_buffer(on_host)
+        if summed.checksum() != checksum:
+            raise ValueError("the bytes have changed")
+
     def _download(self, device: Any, pairs: List[Tuple[Any, Any]], updated: Set[int]) -> None:
         stream, beside = torch.cuda.current_stream(device), []
         first = stream.record_event(torch.cuda.Event(enable_timing=True))
@@ -138,7 +179,7 @@ class Transfer:
                 place.copy_(data, non_blocking=True)
         self._spans.append((first, stream.record_event(torch.cuda.Event(enable_timing=True))))
         if beside:
-            side = self._sides[device] = self._sides.get(device) or torch.cuda.Stream(device)
+            side = self._find_side(device)
             side.wait_stream(stream)
             with torch.cuda.device(device), torch.cuda.stream(side):
                 for place, data in beside:

@@ -95,20 +95,36 @@ def as_buffer(data: Any) -> memoryview:
     return memoryview((ctypes.c_char * data.numel()).from_address(data.data_ptr()) if data.numel() else b"")
 
 
-def _sum_pieces(pieces: Iterable[Any]) -> Any:
-    """Sums the rows and the columns of the bytes that the pieces have together."""
-    columns: List[Any] = []
-    rows, rest = [], None
-    for piece in pieces:
-        data = torch.cat([rest, piece]) if rest is not None and len(rest) else piece
+class Sums:
+    """Sums the rows and the columns of the bytes that the added pieces have together."""
+
+    def __init__(self) -> None:
+        self._columns: List[Any] = []
+        self._rows: List[Any] = []
+        self._rest: Any = None
+
+    def add(self, piece: Any) -> None:
+        data = torch.cat([self._rest, piece]) if self._rest is not None and len(self._rest) else piece
         whole = data.numel() // (4 * _ROW) * 4 * _ROW
         if whole:
             numbers = data[:whole].view(torch.int32).view(-1, _ROW)
             summed = numbers.sum(0, dtype=torch.int32)
-            columns = [columns[0].add_(summed) if columns else summed]
-            rows.append(numbers.sum(1, dtype=torch.int32))
-        rest = data[whole:]
-    return torch.cat([*(each.view(torch.uint8) for each in columns + rows), rest])
+            self._columns = [self._columns[0].add_(summed) if self._columns else summed]
+            self._rows.append(numbers.sum(1, dtype=torch.int32))
+        self._rest = data[whole:]
+
+    def join(self) -> Any:
+        return torch.cat([*(each.view(torch.uint8) for each in self._columns + self._rows), self._rest])
+
+    def checksum(self) -> str:
+        return _digest(self.join())
+
+
+def _sum_pieces(pieces: Iterable[Any]) -> Any:
+    summed = Sums()
+    for piece in pieces:
+        summed.add(piece)
+    return summed.join()
 
 
 def sums(data: Any) -> Any:

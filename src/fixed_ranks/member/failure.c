@@ -125,6 +125,9 @@ bool failure_take_message(struct member *member, struct rank *rank)
         if (member->message.head.code == 1 && rank->process->rank == 0)
             news_tell(ow, "unchecked", "");
         return false;
+    case SCRIPT_PREPARES:
+        rank->preparations += member->message.head.code ? 1 : -1;
+        return false;
     case SCRIPT_VERIFIED:
         rank->is_verified = true;
         return false;

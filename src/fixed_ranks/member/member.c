@@ -509,6 +509,7 @@ static bool lend_snapshot(struct member *member, const int64_t values[MEET_COUNT
     int64_t wants_plan = room_wants_plan(&member->room, &member->snapshot);
     member->is_over |= !team_max(&member->team, &wants_plan, 1) ||
                        (wants_plan && !room_plan(&member->room, &member->team, &member->snapshot));
+    member->has_room &= !member->room.is_large; /* A new plan has no file yet. */
     if (!is_whole || member->is_over)
         return false;
     look_for_nan(member);
@@ -547,14 +548,28 @@ static void keep_room(struct member *member, const int64_t values[MEET_COUNT])
         !(member->room.is_large && (values[MEET_WANTS_PLAN] || !values[MEET_LACKS_SNAPSHOT]));
 }
 
+/* Returns whether the rank could write a copy without waiting for anything else. */
+static bool prepare_copy(struct member *member, struct rank *rank)
+{
+    struct snapshot_file *file = NULL;
+    if (rank->is_verified ? !room_prepare(&member->room, rank->part, &file) : member->room.is_large)
+        return false;
+    if (file && file->is_in_memory && !file->is_offered && !rank->process->counter) {
+        file->is_offered = true;
+        rank->preparations +=
+            wire_send(rank->process->socket, (struct wire_head){.kind = SCRIPT_PREPARE}, NULL, 0,
+                      &file->fd, 1);
+    }
+    return rank->preparations == 0;
+}
+
 static bool meet(struct member *member)
 {
     int64_t *values = member->values;
     values[MEET_IS_STOPPED] = member->is_stopped;
     values[MEET_WANTS_PLAN] = room_wants_plan(&member->room, &member->snapshot);
-    for (const struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
-        values[MEET_LACKS_ROOM] |=
-            rank->is_verified ? !room_prepare(&member->room, rank->part) : member->room.is_large;
+    for (struct rank *rank = member->ranks; rank < member->ranks_end; rank++) {
+        values[MEET_LACKS_ROOM] |= !prepare_copy(member, rank);
         values[MEET_LACKS_SNAPSHOT] |= !rank->has_saved;
         values[MEET_GOES_ON] |= !rank->holds;
         values[MEET_LACKS_COUNTER] |= !rank->process->counter;

@@ -51,6 +51,7 @@ struct rank {
     struct script_part
         *preamble; /* of the restored part, until the rank has all of that; or NULL */
     uint64_t preamble_bytes;
+    int preparations; /* that are under way; see SCRIPT_PREPARES */
     bool is_welcomed, has_arrived, has_stepped;
     bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
 };

@@ -23,6 +23,8 @@ enum script_message {
     SCRIPT_WITNESS, /* comes in place of that SCRIPT_GO: all ranks have their snapshot for a stop */
     SCRIPT_STATE,   /* follows the SCRIPT_WELCOME of a restore; a: the step; three files: the part,
                        which begins at byte b, the roles, and the fetched blobs */
+    SCRIPT_PREPARE, /* The script may map and pin this file for a later snapshot. It answers by
+                       SCRIPT_PREPARES with code 0 */
     /* From the script. */
     SCRIPT_ARRIVED = 16, /* A restoring script has loaded its state; code: 1 if no witness step
  follows. */
@@ -46,8 +48,10 @@ enum script_message {
     SCRIPT_COUNTER,   /* the file of a struct step_counter. Such a rank sends SCRIPT_STEP only from
                          the limit on, and always waits for SCRIPT_GO after a snapshot */
     /* One of these may come before SCRIPT_SAVED. */
-    SCRIPT_WEIGHTS, /* a byte for each blob: the enum nan_format of its weights */
-    SCRIPT_NAN      /* a: the items of the block that hold NaN, by nan_bit; the name of one */
+    SCRIPT_WEIGHTS,      /* a byte for each blob: the enum nan_format of its weights */
+    SCRIPT_NAN,          /* a: the items of the block that hold NaN, by nan_bit; the name of one */
+    SCRIPT_PREPARES = 32 /* code: 1 if a thread begins work that the next snapshot would wait for, 0
+                            if one ends */
 };
 
 enum script_difference {
@@ -70,6 +74,7 @@ struct script_target {
     uint64_t
         dirty_bytes;     /* The script syncs after so many; 0: the file is in memory, and mapped. */
     uint64_t generation; /* changes when the member has given up an earlier file */
+    uint64_t may_be_put_off; /* 1: the copy of a later step would do as well */
 };
 
 /* Below this size a script writes all blobs, and its member looks for equal ones. */

@@ -219,8 +219,7 @@ bool room_plan(struct room *room, const struct team *team, const struct snapshot
     return true;
 }
 
-static struct snapshot_file *add_file(struct room *room, struct room_rank *rank,
-                                      uint64_t prepared_bytes)
+static struct snapshot_file *add_file(struct room *room, struct room_rank *rank)
 {
     enum storage_tier tier = storage_own_tier(room->plan);
     uint32_t most = room->is_large ? count_files(room) - copies_outlook(room->ow).has_earlier_sets
@@ -230,18 +229,21 @@ static struct snapshot_file *add_file(struct room *room, struct room_rank *rank,
         return NULL;
     if (room->is_large)
         copies_trim(room->ow);
-    return snapshot_files_add(&rank->files, tier, prepared_bytes, &room->failure);
+    return snapshot_files_add(&rank->files, tier, &room->failure);
 }
 
-bool room_prepare(struct room *room, uint32_t part)
+bool room_prepare(struct room *room, uint32_t part, struct snapshot_file **ready)
 {
     struct room_rank *rank = &room->ranks[part];
     enum storage_tier tier = storage_own_tier(room->plan);
     snapshot_files_release(&rank->files, tier == STORAGE_NOWHERE ? STORAGE_TIER_COUNT : tier);
-    if (!room->is_large || snapshot_files_find(&rank->files, tier, false))
+    if (!room->is_large)
         return true;
-    add_file(room, rank, rank->planned_bytes);
-    return false;
+    struct snapshot_file *file = snapshot_files_find(&rank->files, tier, false);
+    if (!file && !snapshot_files_are_preparing(&rank->files))
+        file = add_file(room, rank);
+    *ready = file;
+    return file && snapshot_file_prepare(file, rank->files.offset + rank->planned_bytes);
 }
 
 /* A part may outgrow the plan by its share of the room that the plan has left. */
@@ -276,13 +278,18 @@ struct snapshot_file *room_take(struct room *room, uint32_t part, enum room_need
     snapshot_files_release(&rank->files, tier == STORAGE_NOWHERE ? STORAGE_TIER_COUNT : tier);
     struct snapshot_file *file = snapshot_files_find(&rank->files, tier, true);
     if (!file && (may_displace || !room->is_large))
-        file = add_file(room, rank, 0);
+        file = add_file(room, rank);
     if (!file && (need == ROOM_AT_ANY_COST ||
                   (need == ROOM_FOR_CHECKPOINT && (is_stuck || !room->is_large))))
-        file = snapshot_files_add(&rank->files, STORAGE_NOWHERE, 0, &room->ow->error);
+        file = snapshot_files_add(&rank->files, STORAGE_NOWHERE, &room->ow->error);
     if (!file)
         return NULL;
     fill_target(room, rank, file, target);
+    target->may_be_put_off = need == ROOM_FOR_COPY && !copies_outlook(room->ow).is_each_step;
+    /* A large state first gives only its sizes, so that its pages are made beside the steps. */
+    if (!room->is_planned && target->may_be_put_off &&
+        target->most_bytes > SCRIPT_LARGE_STATE_BYTES)
+        target->most_bytes = SCRIPT_LARGE_STATE_BYTES;
     file->is_handed_out = true;
     file->step = room->ow->complete_step;
     return file;

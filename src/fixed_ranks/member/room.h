@@ -60,8 +60,9 @@ bool room_wants_plan(const struct room *room, const struct snapshot *snapshot);
 /* Collective. Returns false if the team gives up. */
 bool room_plan(struct room *room, const struct team *team, const struct snapshot *snapshot);
 
-/* Returns whether a file is ready for a copy, and otherwise prepares one if there is room. */
-bool room_prepare(struct room *room, uint32_t part);
+/* Returns whether a file is ready for a copy, and otherwise prepares one if there is room. A large
+ * state's file is put into *ready. */
+bool room_prepare(struct room *room, uint32_t part, struct snapshot_file **ready);
 
 enum room_need {
     ROOM_FOR_COPY,

@@ -14,6 +14,8 @@
 #include "store/io/file.h"
 
 enum { PAGE_BYTES = 4096 };
+/* A state that grows a little with each copy is not mapped and pinned again each time. */
+enum { SLACK_DIVISOR = 128, LEAST_SLACK_BYTES = 1 << 16, MOST_SLACK_BYTES = 16 << 20 };
 
 /* A reboot empties the local directory, and leaves the copies on the disk without their links. */
 static bool is_left_over(void *context, const struct saved_file *file)
@@ -98,14 +100,36 @@ static bool map(struct snapshot_file *file, uint64_t bytes)
 static void prepare(void *argument)
 {
     struct snapshot_file *file = argument;
-    if (fallocate(file->fd, 0, 0, (off_t)file->mapped_bytes) != 0 || !map(file, file->mapped_bytes))
+    if (fallocate(file->fd, 0, 0, (off_t)file->prepared_bytes) != 0 ||
+        !map(file, file->prepared_bytes))
         return;
     for (uint64_t at = 0; at < file->mapped_bytes; at += PAGE_BYTES)
         ((volatile char *)file->bytes)[at] = 0;
 }
 
+bool snapshot_file_prepare(struct snapshot_file *file, uint64_t bytes)
+{
+    uint64_t slack =
+        bytes / SLACK_DIVISOR < MOST_SLACK_BYTES ? bytes / SLACK_DIVISOR : MOST_SLACK_BYTES;
+    if (!file->is_in_memory || file->prepared_bytes >= bytes || file->mapped_bytes >= bytes)
+        return true;
+    file->prepared_bytes = bytes + slack + LEAST_SLACK_BYTES;
+    file->is_offered = false;
+    file->is_preparing =
+        background_begin(&file->preparing, BACKGROUND_LOW, prepare, file, NULL) == ONWARD_OK;
+    return !file->is_preparing;
+}
+
+bool snapshot_files_are_preparing(const struct snapshot_files *files)
+{
+    bool is_found = false;
+    for (int i = 0; i < SNAPSHOT_MOST_FILES; i++)
+        is_found |= files->list[i].is_preparing;
+    return is_found;
+}
+
 struct snapshot_file *snapshot_files_add(struct snapshot_files *files, enum storage_tier tier,
-                                         uint64_t part_bytes, struct error *error)
+                                         struct error *error)
 {
     char directory[PATH_MAX], name[NAME_MAX + 1];
     struct snapshot_file *file = files->list;
@@ -128,10 +152,6 @@ struct snapshot_file *snapshot_files_add(struct snapshot_files *files, enum stor
         return NULL;
     }
     file->is_in_memory = file_is_in_memory(file->fd);
-    file->mapped_bytes = files->offset + part_bytes;
-    file->is_preparing =
-        part_bytes > 0 && file->is_in_memory &&
-        background_begin(&file->preparing, BACKGROUND_LOW, prepare, file, NULL) == ONWARD_OK;
     return file;
 }
 

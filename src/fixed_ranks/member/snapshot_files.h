@@ -20,8 +20,9 @@ struct snapshot_file {
     int fd;
     enum storage_tier tier;
     bool is_in_memory, is_handed_out, is_preparing;
-    char *bytes; /* the mapping, or NULL */
-    uint64_t mapped_bytes, pinned_bytes;
+    bool is_offered; /* by SCRIPT_PREPARE, at its present length */
+    char *bytes;     /* the mapping, or NULL */
+    uint64_t mapped_bytes, pinned_bytes, prepared_bytes;
     int64_t step; /* of the snapshot in it */
     struct background_task preparing;
 };
@@ -44,10 +45,13 @@ uint32_t snapshot_files_count(const struct snapshot_files *files, enum storage_t
  * out, unless the caller `waits` for it. */
 struct snapshot_file *snapshot_files_find(struct snapshot_files *files, enum storage_tier tier,
                                           bool waits);
-/* Makes a file, or returns NULL with an error. A thread reserves the pages for a part of
- * part_bytes, unless that is 0. */
+bool snapshot_files_are_preparing(const struct snapshot_files *files);
+/* Makes an empty file, or returns NULL with an error. */
 struct snapshot_file *snapshot_files_add(struct snapshot_files *files, enum storage_tier tier,
-                                         uint64_t part_bytes, struct error *error);
+                                         struct error *error);
+/* Returns whether a free file needs no new pages for so many bytes. Otherwise a thread reserves
+ * them. */
+bool snapshot_file_prepare(struct snapshot_file *file, uint64_t bytes);
 /* Gives up the free files of all tiers but `kept`, which may be STORAGE_TIER_COUNT. So it does
  * with a file that somebody has removed, as systemd does at a logout. */
 void snapshot_files_release(struct snapshot_files *files, enum storage_tier kept);
