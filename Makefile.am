@@ -395,7 +395,7 @@ include bench/files.mk
 EXTRA_PROGRAMS = $(bench_programs)
 bench: all trial $(bench_programs)
 	MPIRUN='$(MPIRUN)' builddir=. $(SHELL) $(srcdir)/bench/run
-.PHONY: check-systems soak-sickness soak-kills check-lab check-slurm check-gpu check-wheel million farm-kills simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-goodput-mpi bench-ranks bench-scale bench-sharded bench-slow bench-job-steps
+.PHONY: check-systems soak-sickness soak-kills check-lab check-slurm check-gpu check-wheel million farm-kills simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-goodput-mpi bench-ranks bench-scale bench-sharded bench-sizes bench-slow bench-job-steps
 
 clean-local:
 	rm -rf sanitize fuzz lab-work goodput goodput-venv

@@ -1,5 +1,5 @@
 # Figures beside their floors, all in one run; see bench/run.
-bench_programs = bench-ckpt bench-copy bench-cpu bench-empty bench-loss bench-members bench-mpi-train bench-peak bench-spawn bench-step bench-sum bench-verify
+bench_programs = bench-ckpt bench-copy bench-cpu bench-empty bench-loss bench-members bench-mpi-train bench-peak bench-sized bench-sized-block bench-spawn bench-step bench-sum bench-verify
 bench_ckpt_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags)
 bench_ckpt_LDADD = libstore.la libcore.la libbase.la
 bench_ckpt_SOURCES = bench/ckpt.c bench/bench.h
@@ -25,6 +25,13 @@ bench_peak_SOURCES = bench/peak.c bench/bench.h
 bench_spawn_CPPFLAGS = $(MPI_CFLAGS)
 bench_spawn_LDADD = $(MPI_LIBS)
 bench_spawn_SOURCES = bench/spawn.c bench/bench.h
+bench_sized_CPPFLAGS = $(trial_CPPFLAGS)
+bench_sized_LDADD = $(trial_LDADD)
+bench_sized_SOURCES = bench/sized.c
+bench_sized_block_CPPFLAGS = -DBLOCK $(trial_CPPFLAGS)
+bench_sized_block_LDFLAGS = $(worldly_LDFLAGS)
+bench_sized_block_LDADD = $(worldly_LDADD)
+bench_sized_block_SOURCES = bench/sized.c
 bench_step_CPPFLAGS = $(trial_CPPFLAGS)
 bench_step_LDADD = $(trial_LDADD)
 bench_step_SOURCES = bench/step.c bench/bench.h
@@ -63,6 +70,13 @@ bench-scale: all bench-ranks heavy trial bench-empty bench-loss bench-members be
 	@for ranks in 4 16; do RANKS=$$ranks limit_s=600 builddir='$(abs_builddir)' srcdir='$(abs_srcdir)' \
 		$(SHELL) '$(abs_srcdir)/tests/mpi/world/world_waiting.mpi' </dev/null || exit; done
 EXTRA_DIST += bench/bare.sh bench/members bench/restore-lab bench/scale bench/scale-lab
+
+# A lost host with a large state; see doc/users/reference/bench.md. It needs root, scripts/setup-pypi and 20 GB of memory.
+bench-sizes: all bench-sized bench-sized-block
+	@echo '| program | state, MB | ranks of a host | link, Mbit/s | pause, s | plain start | bare transfer | lost steps | steps in a transfer | longest step, s | plain | peak memory, MB | plain |'
+	@for kind in script block sharded; do for mb in 300 3000; do for ranks in 1 4; do for mbit in 1000 ''; do \
+		builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/sizes-lab $$kind $$mb $$ranks $$mbit || exit; done; done; done; done
+EXTRA_DIST += bench/scripts_sized.py bench/sizes-lab
 
 # Many ranks in a job step; see doc/developers/job-steps.md. It needs root, MPICH's mpiexec and 10 GB of memory.
 bench-ranks: all
