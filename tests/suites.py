@@ -135,7 +135,9 @@ def judge(test: Test, scope: str) -> str:
     if result == "PASS":
         return "passed"
     if result != "SKIP":
-        say("\n".join([f"{name}: FAILED, the end of {log.resolve()}:", *lines[-60:]]))
+        # A scenario gives its reason first, and then logs that may fill many pages.
+        reasons = [each[:2000] for each in lines[:-60] if each.startswith("FAIL: ")][:3]
+        say("\n".join([f"{name}: FAILED, the end of {log.resolve()}:", *lines[-60:], *reasons]))
         return "failed"
     reason = lines[-2].removeprefix("skipped: ") if len(lines) > 1 else ""  # Automake adds the last line.
     allowed = re.findall(r"^[^#\n].*", (SOURCE / "tests/allowed-skips").read_text(), re.MULTILINE)
