@@ -250,9 +250,9 @@ bool controller_is_stopping(const struct controller *state)
     return state->plain.end.stop_requested;
 }
 
-void controller_skip_final_checkpoint(struct controller *state)
+void controller_want_final_checkpoint(struct controller *state, bool is_wanted)
 {
-    state->plain.policy.finish_checkpoint = false;
+    state->plain.policy.finish_checkpoint = is_wanted;
 }
 
 void controller_stop_spawns(struct controller *state)

@@ -294,8 +294,8 @@ void controller_replace_by_spares(struct controller *state);
 /* The workers rest before the epoch's first step, at `step`. The next tick orders a checkpoint of
  * that step, in place of any later one. */
 void controller_save_resting(struct controller *state, int64_t step);
-/* Lets the task complete without a checkpoint of its last step. */
-void controller_skip_final_checkpoint(struct controller *state);
+/* Says whether the task writes a checkpoint of its last step before it completes. */
+void controller_want_final_checkpoint(struct controller *state, bool is_wanted);
 int64_t controller_epoch(const struct controller *state);     /* newest opened; 0: none */
 int64_t controller_best_step(const struct controller *state); /* newest reported complete */
 /* Returns the step that the workers are at. While lost steps are repeated, it is below the best

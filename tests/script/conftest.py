@@ -149,7 +149,7 @@ class Task:
     def _serve(self, connection, memory, saves, stop):
         outcome = types.SimpleNamespace(steps=[], warnings=[], unsaved=[], difference=None, restart=None,
                                         is_proof=False, failure=None, is_verified=False,
-                                        lacks_witness=False, is_refused=False)
+                                        lacks_witness=False, is_refused=False, last=None)
         for data in iter(lambda: connection.recv(4096), b""):
             (kind, code, step, _, _), text = HEAD.unpack_from(data), data[HEAD.size:].decode(errors="replace")
             if kind == member.STEP:
@@ -160,6 +160,13 @@ class Task:
                 head = HEAD.pack(verdict, 0, step, flag, 0)
                 socket.send_fds(connection, [head + snapshot.TARGET.pack(0, 1 << 40, 0, 0)],
                                 [memory, memory] if verdict == member.SAVE else [])  # It reads no roles.
+            elif (kind, code) == (member.LAST, member.ASKS):
+                head = HEAD.pack(member.SAVE, 0, member.BEHIND_LOOP, 0, 0)
+                socket.send_fds(connection, [head + snapshot.TARGET.pack(0, 1 << 40, 0, 0)], [memory, memory])
+            elif kind == member.LAST:
+                outcome.last_step, outcome.can_go_on = step, code == member.GOES_ON
+            elif kind == member.SAVED and code and step == member.BEHIND_LOOP:
+                outcome.last = os.pread(memory, int.from_bytes(os.pread(memory, 8, 16), "little"), 0)
             elif kind == member.SAVED and code:
                 size = int.from_bytes(os.pread(memory, 8, 16), "little")
                 self.snapshots[step] = os.pread(memory, size, 0)

@@ -834,5 +834,32 @@ def search_ends_by_exception():
     return model
 
 
+def spins_behind_its_limit():
+    (model, optimizer), step = begin(), 0
+    for _ in range(5):
+        for x in torch.randn(3, 4, 4):
+            if step == 6:
+                break
+            update(model, optimizer, x)
+            step += 1
+    return model
+
+
+def ends_by_a_flag():
+    (model, optimizer), step, is_done = begin(), 0, False
+    while not is_done:
+        update(model, optimizer, torch.randn(4, 4))
+        is_done = (step := step + 1) == 6
+    return model
+
+
+def trials_in_a_range():
+    for _ in range(2):
+        model, optimizer = begin()
+        for _ in range(3):
+            update(model, optimizer, torch.randn(4, 4))
+    return model
+
+
 if __name__ == "__main__":
     main(globals())

@@ -41,4 +41,10 @@ def test_ends_equal_or_was_warned_of(task, tmp_path, seed):
     for each in (second, last):
         assert (each.difference, each.failure, each.warnings) == (None, None, []), story
     assert last.result.get("value") == expected["value"], (story, made.text("work.err"))
+    if last.last and last.can_go_on:  # The code behind the loop runs again, from the last checkpoint.
+        made.snapshots[last.last_step] = last.last
+        (made.run / "ckpt" / f"step-{last.last_step:08}.h5").touch()
+        again = made.start(last.last_step)
+        assert (again.difference, again.failure, again.warnings, again.steps) == (None, None, [], []), story
+        assert again.result.get("value") == expected["value"], (story, made.text("work.err"))
     shutil.rmtree(tmp_path)  # Thousands of run directories would fill a small disk.

@@ -115,3 +115,16 @@ def sign():
     again = made.start(20)
     assert again.result["value"] == first.result["value"]
     assert again.result["items"] >= before_s
+
+
+@pytest.mark.parametrize("shape, can_go_on", [
+    ("shapes_loops.lasting_workers", True), ("shapes_loops.generator_in_loop", False),
+    ("shapes_loops.generator_by_next", False), ("shapes_loops.generator_for_each_epoch", False),
+    ("shapes_loops.search_ends_by_exception", True), ("shapes_loops.spins_behind_its_limit", False),
+    ("shapes_loops.ends_by_a_flag", False), ("shapes_loops.trials_in_a_range", False)])
+def test_only_a_loop_that_has_run_out_can_go_on(task, shape, can_go_on):
+    made = task(shape)
+    whole = made.start(saves=lambda _: False)
+    assert (whole.last_step, whole.can_go_on, whole.warnings) == (whole.steps[-1], can_go_on, [])
+    made.snapshots[whole.last_step] = whole.last
+    assert made.start(whole.last_step).is_refused != can_go_on

@@ -6,7 +6,7 @@ import os
 import sys
 from typing import Any, Callable
 
-_TAG = "onward3"  # Change this with the form of the code, or of flows.File.
+_TAG = "onward4"  # Change this with the form of the code, or of flows.File.
 
 Keep = Callable[[str, str, bytes, Callable[[], Any]], Any]
 

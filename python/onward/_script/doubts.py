@@ -33,10 +33,10 @@ class Doubts:
         self._lasting[text] = None
         self._tell_lack(text)
 
-    def list_lacks(self, texts: Iterable[str]) -> List[str]:
+    def list_lacks(self, texts: Iterable[str], is_silent: bool = False) -> List[str]:
         """Returns all that a copy lacks, for its manifest. `texts` hold only for that copy."""
         texts = list(texts)
-        for text in texts:
+        for text in () if is_silent else texts:
             self._tell_lack(text)
         return [*texts, *self._lasting][:_MOST_LACKS]
 

@@ -18,7 +18,9 @@ from .snapshot import TARGET, Target
 VERSION = 2
 WELCOME, GO, SAVE, WITNESS = 1, 2, 3, 4
 ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED, ENDS = range(16, 27)
-WEIGHTS = 28
+WEIGHTS, LAST = 28, 30
+ASKS, GOES_ON, ONLY_EXPORTS = range(3)  # the codes of LAST
+BEHIND_LOOP = -2  # stands for the step of such a snapshot
 IN_NEW_STEP, IN_REPEATED_SETUP, IN_RESTORE, ON_PURPOSE = range(4)  # where a script fails
 PROOF, SUSPICION, REFUSAL = range(3)  # what a difference is
 RUNS_AHEAD, CAN_SAVE, CANNOT_SAVE = range(3)
@@ -27,7 +29,7 @@ _TEXT_BYTES = 960
 
 # A member may be held up by a slow disk, or by a rank that needs this one first.
 _ANSWER_S = 10.0
-_WELCOME_S, _HOLD_S = 3600.0, 3600.0
+_WELCOME_S, _HOLD_S, _WRITING_S = 3600.0, 3600.0, 600.0
 
 
 class Member:
@@ -42,6 +44,7 @@ class Member:
         self._target: Optional[Target] = None
         self._unanswered: Optional[int] = None
         self._is_writing = False  # The member is busy with a copy that takes longer than a step.
+        self._patience_s = _ANSWER_S  # for a member that may still be busy with its newest copy
 
     def connect(self, address: str) -> None:
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as new:
@@ -143,7 +146,7 @@ class Member:
                 for each in descriptors:
                     os.close(each)
             if answered == step:
-                self._is_writing = bool(code)
+                self._is_writing, self._patience_s = bool(code), _WRITING_S if code else _ANSWER_S
                 return kind, bool(flag)
         return None
 
@@ -166,6 +169,13 @@ class Member:
         if not answer and not lags:
             self.send(SAVED, step)
         return answer or (GO, False)
+
+    def ask_behind_loop(self) -> bool:
+        """Returns whether target() has the files for a snapshot of the training's end."""
+        self.send(LAST, code=ASKS)
+        answer = self._await_answer(BEHIND_LOOP, self._patience_s)
+        self._unanswered = None if answer else BEHIND_LOOP
+        return self._target is not None
 
     def await_backlog(self) -> None:
         """Call this before the end, too: a socket that closes with unread answers loses the last steps."""

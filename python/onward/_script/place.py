@@ -9,6 +9,7 @@ The loops of a generator leave the stack while it is suspended. A step that a ge
 the generator's own loop, where all variables are in running frames.
 """
 import contextlib
+import inspect
 import itertools
 import sys
 import threading
@@ -72,7 +73,11 @@ class Loop:
     raised: Optional[Exception] = None  # the signal that has ended the loop
     first_step_turn: Optional[int] = None
     has_gradient = has_inner_steps = is_doubted = False
-    turn = -1
+    is_counted = False  # A range or a comparison ends the loop, so an edit can give it further turns.
+    is_in_turn = False  # The loop has not come to its next top.
+    is_cut_short = False  # The newest loop with steps in it has not run out.
+    has_trials = False  # An optimizer was made in it, so its turns are trainings of their own.
+    turn = last_step_turn = -1
     steps_before = optimizers_before = 0  # when the loop began, and when this turn did
     unsaved_steps = most_unsaved_steps = 0  # for lack of a light copy: in this turn, and in an earlier one
     top_s = unsaved_s = 0.0
@@ -86,6 +91,12 @@ class Loop:
     @property
     def key(self) -> str:
         return f"{self.site}/{self.entry}"
+
+    def has_run_out(self) -> bool:
+        """Whether it and its inner loops have ended at a top, right behind the newest step."""
+        is_generator = self.frame.f_code.co_flags & inspect.CO_GENERATOR
+        return not (self.is_in_turn or self.is_cut_short or is_generator) \
+            and self.turn == self.last_step_turn + 1
 
     def __enter__(self) -> "Loop":
         return self
@@ -200,6 +211,8 @@ class Place:
             return iter(items)
         loop.iterator = iter(items)
         with guard.SAVING:
+            is_bar = str(type(items).__module__).startswith("tqdm.")
+            loop.is_counted = type(vars(items).get("iterable") if is_bar else items) is range
             self._follow(loop, items)
         return self._turns(loop)
 
@@ -214,6 +227,7 @@ class Place:
                 self.catch()
                 continue
             if not ((loop.is_doubted or self.end_head) and self.begin()):
+                loop.is_in_turn = True
                 yield box.pop()  # The script alone decides how long the item lives.
 
     def through(self, items: Any) -> Iterator[Any]:
@@ -238,7 +252,7 @@ class Place:
         if not is_on():
             return True
         loop = self.stack[-1]
-        loop.turn += 1
+        loop.turn, loop.is_in_turn = loop.turn + 1, False
         if loop.entries:
             loop.entries, loop.exits = {}, {}
         with guard.SAVING:
@@ -269,11 +283,12 @@ class Place:
         return True
 
     @guard.SAVING.guarded
-    def begin(self) -> bool:
+    def begin(self, is_counted: bool = False) -> bool:
         """The loop goes on with another turn. Returns True if a new start has to drop that turn."""
         if not is_on():
             return False
         loop = self.stack[-1]
+        loop.is_in_turn, loop.is_counted = True, loop.is_counted or is_counted
         if self.end_head and not loop.has_inner_steps and self.has_steps(loop.site):
             self.end_head()
         if not loop.is_doubted:
@@ -346,6 +361,7 @@ class Place:
         for each in self.stack:
             each.is_doubted = False
             each.has_inner_steps |= each is not loop
+            each.last_step_turn = each.turn - (each is loop)
             if each.first_step_turn is None:
                 each.first_step_turn = each.turn
             if each.exits and each is not loop:
@@ -360,8 +376,11 @@ class Place:
             self._carry_out(loop, way.advance(loop, Event.END))
             return
         is_outermost = parent is self.stack[0]
+        parent.is_cut_short = not loop.has_run_out()
         if is_outermost:
-            self._steps.end_training()
+            for record in loop.pulls.records[:1] if loop.pulls else ():
+                record.has_ended = False  # A longer range goes on from here.
+            self._steps.end_training(loop.is_counted and not (loop.has_trials or parent.is_cut_short))
         else:
             self._steps.end_epoch()
         is_wanted = is_outermost or loop.site in self._early_sites or loop.site not in self._ended_sites
@@ -433,6 +452,7 @@ class Place:
         saved = self.way.saved
         for loop, goal in zip(self.stack, self.way.goals):
             vars(loop).update({name: each for name, each in goal.items() if name != "key"})
+            loop.last_step_turn, loop.is_cut_short = loop.turn - (loop is self.stack[-1]), False
         self._restorer.load()
         for loop in self.stack:
             loop.goal, loop.course = None, Course.STRAY

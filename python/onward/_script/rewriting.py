@@ -212,8 +212,9 @@ class _Scope:
         if isinstance(loop, ast.For):
             loop.iter = _fill("__onward__.over(_)", node, loop.iter)
         else:
+            is_counted = isinstance(loop.test, ast.Compare)
+            turn.body.insert(0, _parse(f"if __onward__.begin({is_counted}): continue", node))
             loop.test = _fill("__onward__.top() and _", node, loop.test)
-            turn.body.insert(0, _parse("if __onward__.begin(): continue", node))
         return outer
 
     def _generate(self, node: Any, depth: int) -> Any:

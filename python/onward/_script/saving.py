@@ -38,6 +38,8 @@ class Saver:
         self._updates, updates.before_update = updates, self.finish
         self._saving_ns: Optional[int] = None  # what the snapshot that is under way has cost
         self._step, self._has_frozen = 0, False
+        self.noted_step: int = start.member.restored_step  # The files take one note for each step.
+        self.lacks: List[str] = []  # of the newest snapshot
         self._threads, self._spill = threads, spill
         self._begin_s, self._light_s, self._top_s = time.monotonic(), 0.0, 0.0
         self._long_turn_note = os.path.join(start.run, "script", "long_turn")
@@ -166,9 +168,16 @@ class Saver:
         if code is not None and self._saving_ns is None:
             self._start.member.send(member.SAVED, step, code=code)
 
-    def _write(self, target: Target, step: int, checks: Dict[str, Any], has_gpu: bool,
-               waits: bool) -> Optional[int]:
+    def save_behind_loop(self, step: int, checks: Dict[str, Any], has_gpu: bool, obstacle: str) -> None:
+        """No failure leads back to this snapshot, so the user need not hear what it lacks."""
+        self._step = member.BEHIND_LOOP
+        with guard.SAVING, self._start.member.target() as target:
+            self._write(target, step, checks, has_gpu, True, [obstacle] if obstacle else [])
+
+    def _write(self, target: Target, step: int, checks: Dict[str, Any], has_gpu: bool, waits: bool,
+               last_lacks: Optional[List[str]] = None) -> Optional[int]:
         """Returns the answer for the member, or None if finish() gives one."""
+        is_last = last_lacks is not None
         begin_ns, is_under_way = time.monotonic_ns(), False
         running = self._threads.settle()
         if running is None:
@@ -178,9 +187,12 @@ class Saver:
             jobs = [each.job for each in capture.uncopyable.values() if each.has_state]
             self._jobs = jobs if None not in jobs and not self._start.doubts.are_accepted else []
             if capture.is_untimely or self._jobs and time.monotonic() < self._whole_s + _JOB_S:
-                return member.SAVED_NOTHING
-            lacks = self._start.doubts.list_lacks(
-                [*omissions.describe(capture, True), *self._describe_running(running)])
+                if not is_last:
+                    return member.SAVED_NOTHING
+                last_lacks = ["work of the script was still under way"]
+            lacks = self.lacks = self._start.doubts.list_lacks(
+                [*(last_lacks or ()), *omissions.describe(capture, True), *self._describe_running(running)],
+                is_last)
             self._whole_s = self._whole_s if lacks else time.monotonic()
             weights = list(self._updates.weights())
             models = model.index(capture, set(map(id, weights)))
@@ -196,6 +208,7 @@ class Saver:
                         **models, **checks, "lacks": lacks,
                         "given_up": [name for name, each in guard.parts.items() if each.has_failed]}
             head = json.dumps(manifest, separators=(",", ":"), check_circular=False).encode()
+            self.noted_step = step
             texts = head, files.note(step, self._list_waypoints())
             updated = self._list_updated() if has_gpu else set()
             try:
@@ -205,7 +218,7 @@ class Saver:
                     raise
                 return member.FOUND_NO_ROOM
             self._saving_ns = time.monotonic_ns() - begin_ns - self._transfer.once_ns
-            for text in (*omissions.describe(capture, False), *files.warnings()):
+            for text in () if is_last else (*omissions.describe(capture, False), *files.warnings()):
                 self._start.name_unsaved(text)
         if self._saving_ns is None:
             return member.SAVED_NOTHING

@@ -6,6 +6,7 @@ does with a step. doc/developers/check.md describes the whole.
 import contextlib
 import enum
 import math
+import os
 import zlib
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
@@ -26,6 +27,7 @@ from .state import State
 from .updates import Updates
 
 _WITNESS_STEPS = 3
+_LEFT_EARLY = "the script had left its training loop, and no start can come back to that place"
 
 
 class Phase(enum.Enum):
@@ -81,6 +83,8 @@ class Steps:
         self._interrupted_step = 0  # The earlier start has begun this step, and has left no record of it.
         self._history: int = start.manifest.get("history", 0) if start.manifest else self._number
         self._restored_history, self._stopped_step = self._history, 0
+        self._wants_last = os.environ.get("ONWARD_LAST_CHECKPOINT") != "0" and not self._drill
+        self._last_updates = -1  # So many had been made when a training last ended.
         self._phase = Phase.REPEATED_SETUP if start.manifest else Phase.SETUP
         updates.before_first_gradient.append(self._judge.note_platform)
         collector.has_optimizers = updates.has_hooked_optimizer
@@ -132,12 +136,28 @@ class Steps:
         files.libfiles.repeat_steps(True)
         self._prepare_repeat()
 
-    def end_training(self) -> None:
-        """The script leaves the outermost loop that has had steps. Another training may follow."""
+    def end_training(self, can_go_on: bool) -> None:
+        """The script leaves the outermost loop that has had steps. Another training may follow.
+
+        `can_go_on`: the script is at the top of a turn, which a higher count would have begun.
+        """
         self.end_witness_steps()
+        if self._wants_last and not self._place.is_lost:
+            self._save_last(can_go_on)
         files.libfiles.repeat_steps(self._phase is Phase.REPEATING)
         if self._drill:
             self._drill.end_training()
+
+    def _save_last(self, can_go_on: bool) -> None:
+        """See src/fixed_ranks/member/last_snapshot.h."""
+        self._saver.finish()
+        step = self._iterators.step + self._place.has_uncounted_update()
+        if step > self._saver.noted_step and self._member.ask_behind_loop():
+            self._saver.save_behind_loop(step, self._describe_checks(), self._collector.has_gpu,
+                                         "" if can_go_on else _LEFT_EARLY)
+        self._last_updates = self._place.count_updates()
+        self._member.send(member.LAST, step, self._sum_turns(),
+                          member.GOES_ON if can_go_on and not self._saver.lacks else member.ONLY_EXPORTS)
 
     def end_epoch(self) -> None:
         """The script leaves a loop that has had steps, within a loop that may go on."""
@@ -156,6 +176,9 @@ class Steps:
         if not is_well:
             return
         step = self._iterators.step + (self._iterators.step > 0 and self._place.has_uncounted_update())
+        if step and self._wants_last and not self._place.is_lost \
+                and self._place.count_updates() != self._last_updates:
+            self._member.send(member.LAST, code=member.ONLY_EXPORTS)  # No snapshot has the last weights.
         if step > self._iterators.step:
             self._member.end_step(step, 0, False, None)
         following = self._journal.read(step + 1)
@@ -191,18 +214,22 @@ class Steps:
             loss = fingerprint.loss
         return None if math.isnan(loss) else loss
 
+    def _sum_turns(self) -> int:
+        return zlib.crc32(repr([loop.turn for loop in self._place.stack]).encode())
+
+    def _describe_checks(self) -> Dict[str, Any]:
+        return {"first_step": self._first, "first_draws": self._first_draws, "history": self._history,
+                "outline": self._outline, "lists": self._lists.sums if self._lists else {},
+                **self._edits.describe()}
+
     def _ask_member(self, can_save: bool, loss: Optional[float]) -> None:
         step = self._iterators.step
-        turns = zlib.crc32(repr([loop.turn for loop in self._place.stack]).encode())
-        can_save &= not self._place.is_lost and not self._saver.awaits_job()
+        can_save &= not self._place.is_lost and not self._saver.awaits_job() and step > self._saver.noted_step
         can_save &= not self._drill or self._drill.may_save(step)
-        verdict, flag = self._member.end_step(step, turns, can_save, loss)
+        verdict, flag = self._member.end_step(step, self._sum_turns(), can_save, loss)
         self._saver.is_wanted = flag or verdict == member.SAVE
         if verdict == member.SAVE:
-            checks = {"first_step": self._first, "first_draws": self._first_draws, "history": self._history,
-                      "outline": self._outline, "lists": self._lists.sums if self._lists else {},
-                      **self._edits.describe()}
-            self._saver.save(step, checks, self._collector.has_gpu, flag)
+            self._saver.save(step, self._describe_checks(), self._collector.has_gpu, flag)
             if flag and self._member.hold(step):
                 self._begin_witness_steps()
                 return

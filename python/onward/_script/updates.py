@@ -80,6 +80,8 @@ class Updates:
     def _note_optimizer(self, optimizer: Any) -> None:
         self.optimizers.add(optimizer)
         self.optimizers_made += 1
+        for loop in self._place.stack:
+            loop.has_trials = True
 
     def _note_update(self, optimizer: Any, *_: Any) -> None:
         if place.is_on():

@@ -5,6 +5,8 @@ onward_torchrun_LDADD = librankcommand.la $(onward_parts) $(MPI_LIBS)
 onward_torchrun_SOURCES = \
 	src/fixed_ranks/member/failure.c \
 	src/fixed_ranks/member/failure.h \
+	src/fixed_ranks/member/last_snapshot.c \
+	src/fixed_ranks/member/last_snapshot.h \
 	src/fixed_ranks/member/main.c \
 	src/fixed_ranks/member/member.c \
 	src/fixed_ranks/member/member.h \

@@ -6,7 +6,8 @@
  *     writes its snapshot,       meets the other members, and writes the copy if all have one
  *       and computes on
  *     computes witness steps     writes the checkpoint of a stop
- *     exits with status 0        goes on meeting, until all scripts have
+ *     exits with status 0        goes on meeting, until all scripts have; writes the last
+ * checkpoint
  *
  * The script waits for no other rank here, so onward adds no barrier to its steps. A rank with the
  * block passes most steps without asking (step_counter.h). The members then trail the slowest rank,
@@ -25,6 +26,7 @@
 #include "base/message.h"
 #include "fixed_ranks/command/rank_address.h"
 #include "fixed_ranks/member/failure.h"
+#include "fixed_ranks/member/last_snapshot.h"
 #include "fixed_ranks/member/news.h"
 #include "fixed_ranks/member/placement.h"
 #include "fixed_ranks/member/timeouts.h"
@@ -253,6 +255,7 @@ static void hear_rank(struct member *member, struct rank *rank)
         welcome(member, rank);
     while (rank_process_receive(member->processes, rank->process, &member->message)) {
         weights_take_message(&rank->weights, &member->message);
+        last_snapshot_hear(member, rank);
         if (failure_take_message(member, rank) && member->message.head.kind == kind) {
             (kind == SCRIPT_STEP ? take_question : take_snapshot)(member, rank);
             return;
@@ -390,6 +393,7 @@ static void serve_rank(struct member *member, struct rank *rank)
     if (!complete_step(member))
         return;
     struct script_target target;
+    last_snapshot_drop(rank, member->step);
     member->values[MEET_CANNOT_SAVE] |= step.code == 2;
     rank->file = step.code == 1 && !member->is_apart ? take_file(member, rank, &target) : NULL;
     rank->awaited = rank->file ? AWAITS_SNAPSHOT : AWAITS_NOTHING;
@@ -604,7 +608,8 @@ static void release_ranks(struct member *member)
             rank->file->is_handed_out = false;
         rank->file = NULL;
         rank->has_saved = rank->holds = false;
-        weights_clear(&rank->weights);
+        if (!rank->last.file)
+            weights_clear(&rank->weights);
     }
 }
 
@@ -632,6 +637,7 @@ static bool follow_step(struct member *member)
             "no training of PyTorch was found in the script, so onward has saved nothing");
     if (!runs)
         begin_first_step(member);
+    member->has_last = !values[MEET_RUNS] && last_snapshot_lend(member, lend_snapshot);
     if (!values[MEET_RUNS] || (!runs && !advance(member, OWN_STATE_WANTED)))
         return false;
     compare_places(member, values);
@@ -646,6 +652,8 @@ static bool follow_step(struct member *member)
                      lend_snapshot(member, values);
     if (!has_state)
         own_state_pass(ow);
+    else if (worker_checkpoint_is_due(ow))
+        member->checkpoint_step = ow->complete_step;
     if (has_state && !values[MEET_GOES_ON] && !member->is_over)
         stop_with_witnesses(member);
     else
@@ -773,7 +781,13 @@ void member_work(struct onward *ow, struct rank_processes *processes, struct ret
             ;
     await_step_end(&member);
     rank_processes_close(processes);
-    room_close(&member.room);
+    member.has_last &= !member.is_over;
+    if (member.has_last) { /* Any worker's end may finish the task, so each one tells first. */
+        own_state_keep_last(ow);
+        worker_send(ow, &(struct message){.kind = MESSAGE_HAS_LAST});
+    } else {
+        room_close(&member.room);
+    }
     atomic_store(&ow->marks.now.program, 0);
     if (!member.is_over)
         onward_finish(ow);
@@ -783,4 +797,6 @@ void member_work(struct onward *ow, struct rank_processes *processes, struct ret
         if (verdict == OWN_STATE_WANTED)
             own_state_pass(ow);
     }
+    if (member.has_last)
+        room_close(&member.room);
 }

@@ -50,6 +50,11 @@ struct rank {
     int cause;                         /* the field b of SCRIPT_FAILS */
     bool is_welcomed, has_arrived, has_stepped;
     bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
+    struct {
+        struct snapshot_file *file;
+        enum script_saved saved;
+        struct wire_head told;
+    } last; /* of last_snapshot.c */
 };
 
 struct member {
@@ -64,6 +69,7 @@ struct member {
     struct team team;
     bool has_restored; /* The parts are still in the runtime's files. */
     int64_t restored_step;
+    int64_t checkpoint_step;    /* the newest step whose snapshot has gone into a checkpoint */
     int64_t step;               /* that the ranks are to end next, or that is being served */
     int64_t values[MEET_COUNT]; /* for the meeting after that step */
     int64_t rest_ns;            /* when to ask for a checkpoint of the restored step again */
@@ -75,6 +81,7 @@ struct member {
     double unsaved_s;     /* since when a stop has met only steps that cannot be saved */
     int64_t unsaved_step; /* the first of those, or 0 */
     bool is_over;
+    bool has_last; /* The scripts have exited, and the runtime has the state of their last step. */
     bool is_stopped; /* before the task's first step */
     bool is_apart;   /* The ranks have been at different places after the same step. */
     bool trails;     /* All ranks have a counter. */

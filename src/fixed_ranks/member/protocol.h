@@ -45,8 +45,15 @@ enum script_message {
                          the limit on, and always waits for SCRIPT_GO after a snapshot */
     /* One of these may come before SCRIPT_SAVED. */
     SCRIPT_WEIGHTS, /* a byte for each blob: the enum nan_format of its weights */
-    SCRIPT_NAN      /* a: the items of the block that hold NaN, by nan_bit; the name of one */
+    SCRIPT_NAN,     /* a: the items of the block that hold NaN, by nan_bit; the name of one */
+    SCRIPT_LAST     /* The script has left its outermost training loop (last_snapshot.h); code: enum
+                       script_last; a: the step whose state it has given, or 0; b: as in SCRIPT_STEP */
 };
+
+/* SCRIPT_LAST_ASKS is answered like SCRIPT_STEP. SCRIPT_BEHIND_LOOP stands for the step in that
+ * answer, and in SCRIPT_SAVED. */
+enum script_last { SCRIPT_LAST_ASKS, SCRIPT_LAST_GOES_ON, SCRIPT_LAST_ONLY_EXPORTS };
+enum { SCRIPT_BEHIND_LOOP = -2 };
 
 enum script_difference {
     SCRIPT_PROOF,

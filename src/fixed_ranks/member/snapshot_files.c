@@ -77,6 +77,14 @@ struct snapshot_file *snapshot_files_find(struct snapshot_files *files, enum sto
     return NULL;
 }
 
+bool snapshot_files_hold(struct snapshot_files *files, int64_t step)
+{
+    for (int i = 0; i < SNAPSHOT_MOST_FILES; i++)
+        if (files->list[i].path[0] && files->list[i].step == step)
+            return files->list[i].is_handed_out = true;
+    return false;
+}
+
 static void unmap(struct snapshot_file *file)
 {
     if (file->bytes)

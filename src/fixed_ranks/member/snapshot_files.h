@@ -44,6 +44,8 @@ uint32_t snapshot_files_count(const struct snapshot_files *files, enum storage_t
  * out, unless the caller `waits` for it. */
 struct snapshot_file *snapshot_files_find(struct snapshot_files *files, enum storage_tier tier,
                                           bool waits);
+/* Returns whether a file still has the snapshot of that step. It is then never freed. */
+bool snapshot_files_hold(struct snapshot_files *files, int64_t step);
 /* Makes a file, or returns NULL with an error. A thread reserves the pages for a part of
  * part_bytes, unless that is 0. */
 struct snapshot_file *snapshot_files_add(struct snapshot_files *files, enum storage_tier tier,

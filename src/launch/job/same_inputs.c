@@ -17,6 +17,8 @@
 #include "launch/programs/library_use.h"
 #include "launch/programs/python_use.h"
 #include "preload/files/first_versions.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_last.h"
 #include "store/rundir/rundir_completion.h"
 
 static void add_module(void *inputs, const char *name, const char *path)
@@ -283,12 +285,30 @@ static int check_ranks(const struct rundir *rundir, const struct task_record *th
         there->task, there->workers, record->workers);
 }
 
+static int refuse_going_on(const struct task_record *record, const struct checkpoint_last *last,
+                           const char *changes, struct error *error)
+{
+    char remedy[128] = "";
+    if (last->earlier_step >= 0)
+        snprintf(remedy, sizeof remedy,
+                 last->is_of_script
+                     ? "--if-changed go-on (goes back to the checkpoint of step %lld), "
+                     : "`onward resume --from %lld', ",
+                 (long long)last->earlier_step);
+    return error_set(
+        error, ONWARD_ERR_OTHER_TASK,
+        "the complete task %s cannot train on, since %s. It stays as it is%s%s. Expected "
+        "%sanother task ID, or --if-changed afresh (removes the stored state)",
+        record->task, last->obstacle, *changes ? ", although its inputs differ: " : "", changes,
+        remedy);
+}
+
 int same_inputs_admit(struct same_inputs *same, const struct rundir *rundir,
                       struct task_record *record, bool again, struct error *error)
 {
     struct task_record there;
     struct run_completion completion;
-    struct inputs_verdict verdict;
+    struct inputs_verdict verdict = {.is_changed = false};
     bool is_complete = false;
     int code = rundir_read_task(rundir, &there, error);
     if (code != ONWARD_OK)
@@ -300,14 +320,27 @@ int same_inputs_admit(struct same_inputs *same, const struct rundir *rundir,
     if (code != ONWARD_OK)
         return code;
     rundir_read_completion(rundir, &completion, &is_complete, NULL);
+    struct checkpoint_last last = {.step = -1};
+    if (is_complete && task_kind_of(record)->has_user_program)
+        checkpoint_last_judge(rundir_path(rundir), &last);
+    /* Only a start that is refused here leaves the task complete. A script can go back instead. */
+    bool is_stuck = *last.obstacle && !(last.is_of_script && last.earlier_step >= 0);
+    if (is_stuck && !last.is_of_script && completion.step < record->step_count)
+        return refuse_going_on(record, &last, "", error);
+    enum inputs_rule rule = is_stuck ? INPUTS_REFUSE : same->rule;
     is_complete = is_complete && completion.step >= record->step_count;
-    code = inputs_admit(same->inputs, rundir, same->rule, is_complete && !same->is_passed_over,
+    code = inputs_admit(same->inputs, rundir, rule, is_complete && !same->is_passed_over,
                         "--if-changed ", &verdict, error);
+    if (code == ONWARD_OK && is_complete && has_outdated_result(same, rundir, &verdict) &&
+        rule != INPUTS_GO_ON)
+        code = inputs_refuse(rundir, &verdict, true, "--if-changed ", error);
+    if (code == ONWARD_ERR_OTHER_TASK && *last.obstacle && verdict.is_changed)
+        return refuse_going_on(record, &last, verdict.changes, error);
     if (code != ONWARD_OK || !is_complete)
         return code;
-    if (has_outdated_result(same, rundir, &verdict) && same->rule != INPUTS_GO_ON)
-        return inputs_refuse(rundir, &verdict, true, "--if-changed ", error);
     bool lacks_output = (verdict.lacks_output && !again) || lacks_result(rundir, record);
+    if (lacks_output && is_stuck && !last.is_of_script && !same->keeps_first_versions)
+        return refuse_going_on(record, &last, "a file that it wrote is missing", error);
     if (lacks_output)
         say("task %s was complete, but a file that it wrote is missing: it writes that again",
             record->task);
@@ -330,6 +363,27 @@ static void look(void *context, struct display *display)
         same->hooks.look(same->hooks.look_context, display);
 }
 
+/* A script cannot come back to such a checkpoint, so the start takes the one before. */
+static int set_export_aside(const struct rundir *rundir, const struct task_record *record,
+                            struct error *error)
+{
+    struct checkpoint_last last = {.is_of_script = false};
+    int64_t incarnation = 0, newest;
+    if (task_record_has_fixed_ranks(record))
+        checkpoint_last_judge(rundir_path(rundir), &last);
+    if (!last.is_of_script)
+        return ONWARD_OK;
+    int code = rundir_newest_incarnation(rundir, &incarnation, error);
+    if (code == ONWARD_OK)
+        code =
+            checkpoint_undo_after(rundir_path(rundir), last.step - 1, incarnation, &newest, error);
+    if (code == ONWARD_OK)
+        say("the checkpoint of step %lld serves only for an export, and is now in "
+            "%s/ckpt.undone.%lld",
+            (long long)last.step, rundir_path(rundir), (long long)incarnation);
+    return code;
+}
+
 /* The completion record goes first. It must never stand beside inputs that have no result. Under
  * its other name it tells a Python loop that the task was complete. */
 int same_inputs_keep(struct same_inputs *same, const struct rundir *rundir,
@@ -342,6 +396,8 @@ int same_inputs_keep(struct same_inputs *same, const struct rundir *rundir,
         code = file_join(reopened, sizeof reopened, rundir_path(rundir), "reopened.json", error);
     if (code == ONWARD_OK && same->runs_again && rename(path, reopened) != 0)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
+    if (code == ONWARD_OK)
+        code = set_export_aside(rundir, record, error);
     if (code == ONWARD_OK)
         code = rundir_update_command(rundir, record, error);
     if (code != ONWARD_OK)

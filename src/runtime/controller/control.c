@@ -158,6 +158,9 @@ void control_take(struct onward *ow, const void *bytes, size_t size)
     case MESSAGE_RESTS:
         controller_save_resting(ow->control->core, message.step);
         break;
+    case MESSAGE_HAS_LAST:
+        controller_want_final_checkpoint(ow->control->core, true);
+        break;
     case MESSAGE_GIVE_UP:
         note_step(ow, &message, message.step);
         message.text[sizeof message.text - 1] = '\0';

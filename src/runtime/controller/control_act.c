@@ -98,7 +98,9 @@ static void note(struct onward *ow, const struct controller_action *action)
                  controller_get_policy(ow->control->core)->program_wait_s);
         break;
     case NOTE_NO_FINAL_CHECKPOINT:
-        control_lack_final_state(ow);
+        if (ow->options.fixed_ranks <=
+            0) /* A program with fixed ranks has written its result itself. */
+            control_lack_final_state(ow);
         snprintf(text, sizeof text, "the final checkpoint, of step %lld, failed %u times",
                  (long long)action->step, action->count);
         break;

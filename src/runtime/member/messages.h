@@ -39,8 +39,9 @@ enum message_kind {
     MESSAGE_OCCUPIED,   /* relay: it has a program, and the seats show it as vacant */
     ORDER_DEAL,         /* controller, to worker 0: pace.deal, and array_count ranges behind it */
     MESSAGE_RESTS,      /* worker 0: no step follows soon, so a checkpoint must be of this one */
-    MESSAGE_NAN,    /* worker: nan_arrays after step; text names one; code: NAN_FIRST_LOOK or 0 */
-    MESSAGE_PROGRAM /* the program's own data, after a struct program_head (service.c) */
+    MESSAGE_NAN,      /* worker: nan_arrays after step; text names one; code: NAN_FIRST_LOOK or 0 */
+    MESSAGE_HAS_LAST, /* worker: it can write a checkpoint of its own state after the last step */
+    MESSAGE_PROGRAM   /* the program's own data, after a struct program_head (service.c) */
 };
 
 /* What comes after a checkpoint that was ordered. */

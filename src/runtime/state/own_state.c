@@ -37,7 +37,7 @@ int own_state_declare(struct onward *ow)
     ow->arrays[0].is_ragged = code == ONWARD_OK;
     ow->state->own.step = ow->state->own.passed_step = -1;
     if (ow->control)
-        controller_skip_final_checkpoint(ow->control->core);
+        controller_want_final_checkpoint(ow->control->core, false);
     return code;
 }
 
@@ -121,7 +121,7 @@ bool own_state_is_gone(const struct onward *ow)
 
 bool own_state_is_absent(const struct onward *ow)
 {
-    return own_state_is_gone(ow) ||
+    return (own_state_is_gone(ow) && !ow->state->own.has_last) ||
            (own_state_is_used(ow) && ow->state->own.passed_step == ow->complete_step);
 }
 
@@ -309,6 +309,12 @@ void own_state_end(struct onward *ow)
 void own_state_pass(struct onward *ow)
 {
     ow->state->own.passed_step = ow->complete_step;
+}
+
+void own_state_keep_last(struct onward *ow)
+{
+    ow->state->own.has_last = true;
+    ow->state->own.passed_step = -1;
 }
 
 void own_state_skip_to(struct onward *ow, int64_t step)

@@ -57,6 +57,7 @@ struct own_state {
     uint64_t room_bytes; /* of the part's buffer, once it has grown */
     int64_t begin_ns, filling_ns;
     bool is_lent;                /* the caller owns the bytes; see own_state_declare_lent */
+    bool has_last;               /* see own_state_keep_last */
     int64_t passed_step;         /* the step whose state the caller cannot give; -1: none */
     int64_t refused_incarnation; /* copies of this incarnation and earlier ones are not restored */
     struct own_loan loan;        /* the newest */
@@ -91,7 +92,7 @@ bool own_state_refuses(const struct onward *ow, int64_t incarnation);
 int64_t own_state_longest_interval(const struct onward *ow, int64_t step_ns);
 /* Returns the newest loan, which has no bytes before the first; NULL unless the state is lent. */
 const struct own_loan *own_state_loan(const struct onward *ow);
-/* Returns whether the program has left its loop, so that nothing can be saved any more. */
+/* Returns whether the program has left its loop, so that no copy can be made any more. */
 bool own_state_is_gone(const struct onward *ow);
 
 /* Returns the part that the first lineup has restored, or NULL if the task begins anew. */
@@ -108,6 +109,9 @@ void own_state_end(struct onward *ow);
 void own_state_lend(struct onward *ow, uint32_t part, const struct own_loan *loan);
 /* A copy that is due follows the next step, and a checkpoint is ordered again. */
 void own_state_pass(struct onward *ow);
+/* Call this before onward_finish, if the parts have the state of complete_step. It then stays
+ * present for a last checkpoint. */
+void own_state_keep_last(struct onward *ow);
 /* Call this in a step of a lent state. The next onward_next then completes `step`, and the steps
  * before it count as passed. All workers must skip alike. */
 void own_state_skip_to(struct onward *ow, int64_t step);

@@ -8,6 +8,8 @@ libstore_la_SOURCES += \
 	src/store/checkpoint/checkpoint_text.c \
 	src/store/checkpoint/checkpoint_text.h \
 	src/store/checkpoint/checkpoint_internal.h \
+	src/store/checkpoint/checkpoint_last.c \
+	src/store/checkpoint/checkpoint_last.h \
 	src/store/checkpoint/checkpoint_mark.c \
 	src/store/checkpoint/checkpoint_master.c \
 	src/store/checkpoint/checkpoint_master.h \
