@@ -79,6 +79,14 @@ struct snapshot_file *snapshot_files_find(struct snapshot_files *files, enum sto
     return NULL;
 }
 
+bool snapshot_files_hold(struct snapshot_files *files, int64_t step)
+{
+    for (int i = 0; i < SNAPSHOT_MOST_FILES; i++)
+        if (files->list[i].path[0] && files->list[i].step == step)
+            return files->list[i].is_handed_out = true;
+    return false;
+}
+
 static void unmap(struct snapshot_file *file)
 {
     if (file->bytes)
@@ -96,7 +104,8 @@ static bool map(struct snapshot_file *file, uint64_t bytes)
 }
 
 /* The kernel takes several times as long for a new page as the script for filling it. If there is
- * no room, the script's own attempt says so. */
+ * no room, the script's own attempt says so. The task has no copy meanwhile, so this thread must not
+ * starve on busy cores. */
 static void prepare(void *argument)
 {
     struct snapshot_file *file = argument;
@@ -116,7 +125,7 @@ bool snapshot_file_prepare(struct snapshot_file *file, uint64_t bytes)
     file->prepared_bytes = bytes + slack + LEAST_SLACK_BYTES;
     file->is_offered = false;
     file->is_preparing =
-        background_begin(&file->preparing, BACKGROUND_LOW, prepare, file, NULL) == ONWARD_OK;
+        background_begin(&file->preparing, BACKGROUND_NORMAL, prepare, file, NULL) == ONWARD_OK;
     return !file->is_preparing;
 }
 

@@ -25,8 +25,10 @@ has_saved() { [ -e "$work/$task/status.json" ] && status_is "$task" ".steps_at_r
 survives() {
     in_folder "$1"
     shift
-    touch "$CUES/wait.20" "$CUES/kill.22" "$CUES/wait.33"
+    touch "$CUES/crawl" "$CUES/wait.20" "$CUES/kill.22" "$CUES/wait.33"
     PAUSE_S=0.2 begin_in_group "$onward" torchrun --task "$task" "$@" --nproc-per-node 2 "$large" $own_mb $shared_mb 40
+    watch_until has_saved 1 # The pages of the first copy are made beside the steps.
+    rm "$CUES/crawl"
     watch_until past "$task" 19
     before_kill_mb=$most_shared_mb
     rm "$CUES/wait.20"
