@@ -50,9 +50,10 @@ enum script_message {
     /* One of these may come before SCRIPT_SAVED. */
     SCRIPT_WEIGHTS, /* a byte for each blob: the enum nan_format of its weights */
     SCRIPT_NAN,     /* a: the items of the block that hold NaN, by nan_bit; the name of one */
-    SCRIPT_LAST,     /* The script has left its outermost training loop (last_snapshot.h); code: enum
-                       script_last; a: the step whose state it has given, or 0; b: as in SCRIPT_STEP */
-    SCRIPT_PREPARES /* code: 1 if a thread begins work that the next snapshot would wait for, 0 if one ends */
+    SCRIPT_LAST,    /* The script has left its outermost training loop (last_snapshot.h); code: enum
+                      script_last; a: the step whose state it has given, or 0; b: as in SCRIPT_STEP */
+    SCRIPT_PREPARES /* code: 1 if a thread begins work that the next snapshot would wait for, 0 if
+                       one ends */
 };
 
 /* SCRIPT_LAST_ASKS is answered like SCRIPT_STEP. SCRIPT_BEHIND_LOOP stands for the step in that

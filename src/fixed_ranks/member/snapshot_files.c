@@ -104,8 +104,8 @@ static bool map(struct snapshot_file *file, uint64_t bytes)
 }
 
 /* The kernel takes several times as long for a new page as the script for filling it. If there is
- * no room, the script's own attempt says so. The task has no copy meanwhile, so this thread must not
- * starve on busy cores. */
+ * no room, the script's own attempt says so. The task has no copy meanwhile, so this thread must
+ * not starve on busy cores. */
 static void prepare(void *argument)
 {
     struct snapshot_file *file = argument;
