@@ -242,6 +242,7 @@ python_files = \
 	python/onward/sharded/first_values.py \
 	python/onward/sharded/fsdp.py \
 	python/onward/sharded/gradient_sum.py \
+	python/onward/sharded/host_room.py \
 	python/onward/sharded/journal.py \
 	python/onward/sharded/kernels.py \
 	python/onward/sharded/mirroring.py \

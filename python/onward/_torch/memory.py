@@ -7,7 +7,8 @@ import os
 import pathlib
 import resource
 import sys
-from typing import Optional, Sequence
+import tempfile
+from typing import Optional, Sequence, Tuple
 
 import torch
 
@@ -46,6 +47,24 @@ def host_zeros(shape: Sequence[int], dtype: torch.dtype, is_pinned: bool) -> tor
     if is_pinned:
         pages.pin(tensor.data_ptr())
     return tensor
+
+
+def disk_zeros(shape: Sequence[int], dtype: torch.dtype, folder: str) -> torch.Tensor:
+    """The kernel writes such pages out when memory is short. Tensor.is_shared() tells them from others."""
+    count = math.prod(shape)
+    try:
+        with tempfile.NamedTemporaryFile(prefix="onward-mirror.", dir=folder) as file:
+            os.posix_fallocate(file.fileno(), 0, count * dtype.itemsize)  # A full disk would give SIGBUS later.
+            return torch.from_file(file.name, True, count, dtype=dtype, device="cpu").view(shape)
+    except OSError as error:
+        raise MemoryError(f"no memory for {count * dtype.itemsize} bytes, and no space in {folder}: "
+                          f"{error.strerror}") from None
+
+
+def read_resident_bytes() -> Tuple[int, int]:
+    """The memory of this process: at its peak so far, and now."""
+    status = pathlib.Path("/proc/self/status").read_text()
+    return free_memory.read_field(status, "VmHWM") << 10, free_memory.read_field(status, "VmRSS") << 10
 
 
 def trim_heap() -> None:

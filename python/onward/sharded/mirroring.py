@@ -41,7 +41,7 @@ class Mirroring:
                 self.transfer.send(partner, cell.rows)
             for shard in state.journal.shards:
                 if shard not in cell.mirrors.spare:
-                    cell.mirrors.spare[shard] = cell.make_rows(len(state.cut.rows(cell.shape[0], shard)))
+                    cell.mirrors.spare[shard] = cell.make_copy_rows(len(state.cut.rows(cell.shape[0], shard)))
                 self.transfer.receive(shard, cell.mirrors.spare[shard])
         collectives.meet_at(f"the mirrors of the changed tensors {describe(self._changed):x}")
 

@@ -2,6 +2,7 @@
 
 Each worker gets the rows of its new shard and of its new mirrors. The old rows stay until the round has
 ended, since another worker may be lost meanwhile. The new rows wait on the host, so a GPU never has both.
+They wait on a disk if the host lacks the memory.
 """
 import contextlib
 from typing import Any, Dict, List, Optional
@@ -28,7 +29,7 @@ class Recut:
         self.shard = state.collectives.meetings.rank
         self._shards = [self.shard, *new.mirrored_by(self.shard)]
         # FSDP2 reads the own rows of a parameter with their padding.
-        self.rooms = {cell: {shard: cell.make_rows(new.most_rows(cell.shape[0]))
+        self.rooms = {cell: {shard: cell.make_copy_rows(new.most_rows(cell.shape[0]))
                              [:len(new.rows(cell.shape[0], shard))] for shard in self._shards}
                       for cell in cells.values()}
 
@@ -75,6 +76,6 @@ class Recut:
     def upload(self) -> None:
         """Moves the own rows to their devices. Is called when nothing has the old rows any more."""
         for cell in self._cells.values():
-            if cell.rows is not None and cell.rows.device != cell.device:
+            if cell.rows is not None and (cell.rows.device != cell.device or cell.rows.is_shared()):
                 padded = cell.make_rows(self.cut.most_rows(cell.shape[0]), cell.device)
                 cell.rows = padded[:len(cell.rows)].copy_(cell.rows)

@@ -12,6 +12,7 @@ from .._values import tree
 from .._variables.kept import Kept
 from .collectives import Collectives
 from .cut import Cut
+from .host_room import HostRoom
 from .journal import Journal, Mirrors
 
 Transform = Callable[[torch.Tensor], torch.Tensor]  # makes each row from the same row alone
@@ -56,6 +57,10 @@ class Cell:
             return memory.host_zeros((count, *self.shape[1:]), self.dtype, self.device.type == "cuda")
         return torch.zeros((count, *self.shape[1:]), dtype=self.dtype, device=device)
 
+    def make_copy_rows(self, count: int) -> torch.Tensor:
+        """The same on the host, for rows that the program would not have without onward."""
+        return self.state.host_room.make_zeros((count, *self.shape[1:]), self.dtype, self.device.type == "cuda")
+
 
 class Shards:
     """What tensors, modules and sums need of the present cut. state.py changes the cut."""
@@ -63,7 +68,7 @@ class Shards:
     def __init__(self, member: Member, steps: Steps) -> None:
         self.member, self._steps, self.position = member, steps, steps.position
         self.cut, self.shard, self.journal, self.generation = WHOLE, 0, Journal([]), 0
-        self.mesh_device = torch.device("cpu")
+        self.mesh_device, self.host_room = torch.device("cpu"), HostRoom(member)
         self.mesh: Any = None  # of the cut
         self.collectives = Collectives(member, steps.all_meetings())
         self.running_sum: Any = None  # takes the gradients by reduce(), while a part runs

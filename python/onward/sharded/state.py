@@ -138,6 +138,7 @@ class ShardedState(Shards):
         else:
             self.collectives.set_holders(self.cut.holders)
             self._ask_for_workers(cells)
+            self.host_room.look_again(self.cut.hosts.count(self.cut.hosts[self.shard]), 0)
         self._is_cutting = False
         self.renew(cells)
 
@@ -149,6 +150,7 @@ class ShardedState(Shards):
             attempts.clear()
             self.member.runtime.busy()
             new = Cut([each.host for each in meetings.seats], self._host_failures)
+            self.host_room.look_again(new.hosts.count(new.hosts[meetings.rank]), self._guess_growth(cells, new))
             attempts.append(recut := Recut(self, cells, self._task_cut(), self._living_holders(), new))
             recut.fetch([cell for model in self._on_meta if not self.position.cut for cell in
                          first_values.fill_shards(model, self._initializer(model), new, recut.rooms)])
@@ -167,11 +169,18 @@ class ShardedState(Shards):
         self.position.cut = [self.cut.host_failures, *self.cut.hosts]
         self.collectives.set_holders(self.cut.holders)
         self.mesh = fsdp.Mesh(meetings.device.type, self.shard, self.cut.size)
-        for unit in self.units if meetings.device.type != "cpu" else ():
+        for unit in self.units:
             unit.repoint()  # FSDP2 lets go of the old rows.
         recut.upload()
         for unit in self.units:
             unit.repoint()
+
+    def _guess_growth(self, cells: Dict[str, Cell], new: Cut) -> int:
+        """Before its first step a worker's peak is unknown: gradients and Adam add three times the weights."""
+        on_host = sum(each.shape[0] * each.row_bytes for each in cells.values() if each.device.type == "cpu")
+        if self.cut is WHOLE:
+            return 4 * on_host // new.size
+        return max(0, 2 * (on_host // new.size - on_host // self.cut.size))
 
     def _check_host_failures(self, cut: Cut) -> None:
         """Only workers hold mirrors, so a spare does not help. On one host the option counts processes."""
@@ -194,7 +203,7 @@ class ShardedState(Shards):
         held = (rows for each in cells.values()
                 for rows in (each.rows, *each.mirrors.rows.values(), *each.mirrors.spare.values()))
         room = memory.free_host_bytes(self.cut.hosts.count(self.cut.hosts[self.shard])) \
-            + sum(each.nbytes for each in held if each is not None and each.is_cpu)
+            + sum(each.nbytes for each in held if each is not None and each.is_cpu and not each.is_shared())
         meetings.least_workers = self.cut.least_workers(size, room, memory.free_gpu_bytes(meetings.device))
 
     # ---- checkpoints -----------------------------------------------------------------------------

@@ -20,6 +20,7 @@
 #include "host/programs/health_check.h"
 #include "host/segments.h"
 #include "host/session.h"
+#include "store/copies/local_disk.h"
 #include "store/copies/local_strays.h"
 
 enum { NOT_EXECUTED = 127 };
@@ -371,6 +372,9 @@ static void open_programs(struct keeper *keeper, const json_t *order)
     struct texts arguments = texts_decode(json_object_get(order, "arguments"));
     struct texts environment = orders_merge_environment(json_object_get(order, "environment"));
     char *directory = channel_decode(json_object_get(order, "directory"), NULL);
+    const char *disk = local_disk_find(); /* for python/onward/sharded/host_room.py */
+    if (disk && !texts_get(&environment, LOCAL_DISK_VARIABLE))
+        texts_set(&environment, LOCAL_DISK_VARIABLE, "%s", disk);
     struct programs_settings settings = {.arguments = arguments.at,
                                          .environment = environment.at,
                                          .directory = directory,
