@@ -171,6 +171,8 @@ int transport_split_movers(struct transport *transport, bool takes_part);
 /* Sends bytes from root to all of the new team, or of the movers. */
 int transport_move(struct transport *transport, bool over_movers, int root, void *bytes,
                    size_t size);
+/* These return the pass's communicators: of all members, and of the new workers. */
+MPI_Comm transport_candidate_members(const struct transport *transport);
 MPI_Comm transport_candidate_team(const struct transport *transport);
 /* Replaces each value with its maximum over the new team. */
 int transport_max_of_candidates(struct transport *transport, int64_t *values, int count);

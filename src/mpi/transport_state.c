@@ -29,6 +29,11 @@ int transport_max(struct transport *transport, int64_t *values, int count)
         MPI_Allreduce(MPI_IN_PLACE, values, count, MPI_INT64_T, MPI_MAX, transport->team));
 }
 
+MPI_Comm transport_candidate_members(const struct transport *transport)
+{
+    return transport->candidate;
+}
+
 MPI_Comm transport_candidate_team(const struct transport *transport)
 {
     return transport->candidate_team;

@@ -133,5 +133,9 @@ struct copies_plan {
  * another member of this host removed the copy first. ERR_INPUT means that the program's arrays or
  * layouts do not match the copies, which then stay. */
 int copies_bring(struct onward *ow, const struct copies_plan *plan);
+/* The same for the ranks' own states (own_state.h). */
+int copies_bring_own(struct onward *ow, const struct copies_plan *plan);
+/* `a` and `b` are ranks in the candidate. */
+bool copies_plan_shares_host(const struct copies_plan *plan, int a, int b);
 
 #endif

@@ -11,19 +11,17 @@
 #include <string.h>
 
 #include "base/message.h"
+#include "runtime/state/copies_faults.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
 #include "store/checkpoint/slab.h"
 
-enum { PIECE_BYTES = OWN_FIRST_ROUND_BYTES }; /* That round is one piece of each part. */
+enum { PIECE_BYTES = 4 << 20 };
 
 /* A message from a holder to a worker. */
 struct piece {
     uint32_t index, wanted;  /* the array, and the receiver's slab of it */
     struct onward_slab slab; /* The bytes are its overlap with that slab, as slab_walk orders it. */
-    struct {
-        uint64_t rank, length, offset;
-    } ragged; /* instead, for a ragged part */
     char bytes[];
 };
 
@@ -42,46 +40,23 @@ struct bringing {
     char *dense; /* a piece as stored */
     struct piece *outgoing;
     struct transport_inbox inbox;
-    uint64_t awaited;   /* elements still to come from other hosts; a ragged part counts as one */
-    uint64_t found;     /* elements that this member got, of all shards and arrays */
-    uint32_t failed;    /* copies that could not be used */
-    bool has_waited;    /* the pause before a second read is already spent */
-    struct error error; /* the error to report, see weight() */
+    uint64_t awaited; /* elements still to come from other hosts */
+    uint64_t found;   /* elements that this member got, of all shards and arrays */
+    bool has_waited;  /* the pause before a second read is already spent */
+    struct copies_faults faults;
 };
 
-static bool shares_host(const struct copies_plan *plan, int a, int b)
+bool copies_plan_shares_host(const struct copies_plan *plan, int a, int b)
 {
     return a == b || strcmp(plan->seats->list[a].host, plan->seats->list[b].host) == 0;
 }
 
-/* Ranks failures, to choose the one to report. A missing copy ranks lowest, because the member that
- * removed it reports the cause. A mismatch with the program ranks highest, because it ends the
- * task. */
-static int weight(int code)
-{
-    return code == ONWARD_OK              ? 0
-           : code == ONWARD_ERR_NOT_FOUND ? 1
-           : code == ONWARD_ERR_INPUT     ? 3
-                                          : 2;
-}
-
-/* Gives up the current copy, and removes it only if it is damaged. After an I/O error, a lack of
- * memory or a mismatch with the program, a later start may still read it. */
 static void fail_copy(struct bringing *bringing, const struct error *error)
 {
-    struct saved_place place = handle_place(bringing->ow);
-    bool is_news = error->code != ONWARD_ERR_NOT_FOUND;
-    bringing->failed += is_news;
-    if (weight(error->code) > weight(bringing->error.code))
-        bringing->error = *error;
     copy_close(bringing->source);
     bringing->source = NULL;
     bringing->is_given_up = true;
-    if (error->code == ONWARD_ERR_CORRUPT)
-        copy_remove(&place, &bringing->id);
-    else if (is_news && error->code != ONWARD_ERR_INPUT &&
-             unread_note_copy(bringing->ow, &bringing->id, error->text) != ONWARD_OK)
-        bringing->error.code = ONWARD_ERR_MEMORY; /* an unnoted copy is retried for ever */
+    copies_faults_add(&bringing->faults, bringing->ow, &bringing->id, error);
 }
 
 static int read_once(struct bringing *bringing, const struct checkpoint_array *array,
@@ -214,7 +189,7 @@ static int send_piece(void *context, const struct onward_slab *piece)
     int code = ONWARD_OK;
     for (uint32_t turn = 1; turn < plan->seats->count && code == ONWARD_OK; turn++) {
         uint32_t i = ((uint32_t)plan->rank + turn) % plan->seats->count;
-        if (plan->seats->list[i].rank < 0 || shares_host(plan, plan->rank, (int)i))
+        if (plan->seats->list[i].rank < 0 || copies_plan_shares_host(plan, plan->rank, (int)i))
             continue;
         if (!is_read) /* receivers wait, so bytes are sent even if the read fails */
             read_near(bringing, array, portion->number, portion->part, piece, bringing->dense,
@@ -253,8 +228,10 @@ static uint64_t slab_bytes(const struct checkpoint_array *array, uint32_t number
            handle_type_bytes(array->type);
 }
 
-static int take_overlap(struct bringing *bringing, struct piece *piece)
+static int take_piece(void *context)
 {
+    struct bringing *bringing = context;
+    struct piece *piece = bringing->inbox.buffer;
     struct onward_slab whole;
     struct slab_overlap overlap;
     struct checkpoint_array array = incoming_array(bringing->ow, piece->index, &whole);
@@ -341,137 +318,6 @@ static int walk_array(struct bringing *bringing, uint32_t index, struct array_pa
     return code;
 }
 
-/* Returns the length of the current shard's ragged part, or 0 if the copy was given up. */
-static uint64_t measure_near(struct bringing *bringing)
-{
-    struct saved_place place = handle_place(bringing->ow);
-    struct error error = {0};
-    uint64_t length = 0;
-    if (copy_open(&place, &bringing->id, 1, &bringing->source, &error) == ONWARD_OK &&
-        copy_measure(bringing->source, bringing->ow->arrays, &length, &error) == ONWARD_OK)
-        return length;
-    fail_copy(bringing, &error);
-    return 0;
-}
-
-/* A script reads its state from the copy itself, which takes no further memory. After a failure
- * the part is read instead, which also reports whatever has gone wrong here. */
-static int map_near(void *context, uint32_t index, struct error *error)
-{
-    const struct bringing *bringing = context;
-    const struct copies_plan *plan = bringing->plan;
-    struct onward *ow = bringing->ow;
-    struct saved_place place = handle_place(ow);
-    struct copy_source *source = NULL;
-    struct copy_id id = plan->state;
-    uint64_t length = 0, offset = 0;
-    int fd = -1;
-    id.shard = own_state_shard(ow, index).index;
-    if (shares_host(plan, plan->rank, plan->holders[id.shard]) &&
-        copy_open(&place, &id, 1, &source, error) == ONWARD_OK &&
-        copy_measure(source, ow->arrays, &length, error) == ONWARD_OK && length > 0 &&
-        copy_locate(source, ow->arrays, length, &fd, &offset, error) == ONWARD_OK &&
-        offset % sizeof(uint64_t) == 0)
-        own_state_map(own_state_find(ow, id.shard), fd, offset, length, error);
-    copy_close(source);
-    return ONWARD_OK;
-}
-
-static uint64_t ragged_piece_bytes(uint64_t length, uint64_t offset)
-{
-    return length - offset < PIECE_BYTES ? length - offset : PIECE_BYTES;
-}
-
-static void read_ragged(struct bringing *bringing, uint64_t length, uint64_t offset, char *data)
-{
-    struct checkpoint_array array = bringing->ow->arrays[0];
-    const struct onward_slab whole = slab_whole(1, &length);
-    const struct onward_slab piece =
-        slab_rows(1, &length, offset, ragged_piece_bytes(length, offset));
-    uint64_t got = 0;
-    array.dims[0] = length;
-    read_near(bringing, &array, 0, &whole, &piece, data, &got);
-}
-
-/* The receiver waits, so even a part without bytes takes one message. */
-static int send_ragged(struct bringing *bringing, int receiver)
-{
-    uint64_t length = measure_near(bringing), sent = own_state_round_bytes(bringing->ow, length);
-    int code = ONWARD_OK;
-    for (uint64_t offset = 0; (offset == 0 || offset < sent) && code == ONWARD_OK;
-         offset += PIECE_BYTES) {
-        if (length > 0)
-            read_ragged(bringing, length, offset, bringing->outgoing->bytes);
-        if (offset == 0 && bringing->is_given_up) /* No rank may start from damaged bytes. */
-            sent = 0;
-        *bringing->outgoing = (struct piece){.ragged = {bringing->id.shard, sent, offset}};
-        code = put_outgoing(bringing, receiver, ragged_piece_bytes(sent, offset));
-    }
-    return code;
-}
-
-/* A length of 0 stands for a copy that could not be used, which its reader reports. */
-static void allocate_ragged(struct bringing *bringing, struct own_part *part, uint64_t length)
-{
-    if (length > 0 && own_state_expect(bringing->ow, part, length, &bringing->error) != ONWARD_OK)
-        bringing->error.code = ONWARD_ERR_INPUT; /* A further pass would lack the memory too. */
-}
-
-static int take_piece(void *context)
-{
-    struct bringing *bringing = context;
-    struct piece *piece = bringing->inbox.buffer;
-    if (!bringing->ow->arrays[piece->index].is_ragged)
-        return take_overlap(bringing, piece);
-    uint64_t length = piece->ragged.length, offset = piece->ragged.offset;
-    struct own_part *part = own_state_find(bringing->ow, (uint32_t)piece->ragged.rank);
-    if (!part)
-        return ONWARD_ERR_LOST;
-    if (offset == 0)
-        allocate_ragged(bringing, part, length);
-    if (part->incoming)
-        memcpy((char *)part->incoming + offset, piece->bytes, ragged_piece_bytes(length, offset));
-    bringing->awaited -= length - offset <= PIECE_BYTES;
-    return ONWARD_OK;
-}
-
-static int await_ragged(struct bringing *bringing)
-{
-    const struct copies_plan *plan = bringing->plan;
-    const struct served_ranks *served = &bringing->ow->served;
-    if (plan->state.shard_count != served_total(served, plan->size))
-        return error_set(&bringing->ow->error, ONWARD_ERR_INPUT,
-                         "the local copies are of %u ranks, expected %u", plan->state.shard_count,
-                         served_total(served, plan->size));
-    bringing->awaited +=
-        plan->lineup_rank == served_worker(served, bringing->id.shard) && !bringing->is_near;
-    return ONWARD_OK;
-}
-
-/* A rank's own state goes to that rank's worker as it is. */
-static int bring_ragged(struct bringing *bringing)
-{
-    const struct copies_plan *plan = bringing->plan;
-    if (bringing->holder != plan->rank)
-        return ONWARD_OK;
-    int32_t worker = served_worker(&bringing->ow->served, bringing->id.shard);
-    int receiver = (int)(seats_of_rank(plan->seats, worker) - plan->seats->list);
-    return shares_host(plan, plan->rank, receiver) ? ONWARD_OK : send_ragged(bringing, receiver);
-}
-
-static int read_unmapped(struct bringing *bringing)
-{
-    struct own_part *part =
-        bringing->is_near ? own_state_find(bringing->ow, bringing->id.shard) : NULL;
-    if (!part || part->incoming)
-        return ONWARD_OK;
-    uint64_t length = measure_near(bringing), wanted = own_state_round_bytes(bringing->ow, length);
-    allocate_ragged(bringing, part, wanted);
-    for (uint64_t offset = 0; part->incoming && offset < wanted; offset += PIECE_BYTES)
-        read_ragged(bringing, length, offset, (char *)part->incoming + offset);
-    return ONWARD_OK;
-}
-
 static uint64_t expected_elements(const struct onward *ow)
 {
     uint64_t expected = 0;
@@ -483,20 +329,18 @@ static uint64_t expected_elements(const struct onward *ow)
 }
 
 static int walk_shards(struct bringing *bringing, struct array_part *scratch,
-                       int (*visit_part)(struct portion *), int (*visit_ragged)(struct bringing *))
+                       int (*visit_part)(struct portion *))
 {
     const struct copies_plan *plan = bringing->plan;
     int code = ONWARD_OK;
     for (uint32_t shard = 0; shard < plan->state.shard_count && code == ONWARD_OK; shard++) {
         bringing->id.shard = shard;
         bringing->holder = plan->holders[shard];
-        bringing->is_near = shares_host(plan, plan->rank, bringing->holder);
+        bringing->is_near = copies_plan_shares_host(plan, plan->rank, bringing->holder);
         bringing->is_given_up = false;
         bringing->source = NULL;
         for (uint32_t i = 0; i < bringing->ow->array_count && code == ONWARD_OK; i++)
-            code = bringing->ow->arrays[i].is_ragged
-                       ? visit_ragged(bringing)
-                       : walk_array(bringing, i, &scratch[0], &scratch[1], visit_part);
+            code = walk_array(bringing, i, &scratch[0], &scratch[1], visit_part);
         copy_close(bringing->source);
     }
     return code;
@@ -506,14 +350,9 @@ static int walk_shards(struct bringing *bringing, struct array_part *scratch,
  * change's watchdog bounds the wait. */
 static int bring_shards(struct bringing *bringing, struct array_part *scratch)
 {
-    int code = walk_shards(bringing, scratch, await_part, await_ragged);
+    int code = walk_shards(bringing, scratch, await_part);
     if (code == ONWARD_OK)
-        code = walk_shards(bringing, scratch, bring_part, bring_ragged);
-    if (code == ONWARD_OK && own_state_loan(bringing->ow) &&
-        !own_state_is_in_first_round(bringing->ow))
-        code = own_state_for_each(bringing->ow, map_near, bringing, &(struct error){0});
-    if (code == ONWARD_OK && own_state_is_used(bringing->ow))
-        code = walk_shards(bringing, scratch, bring_part, read_unmapped);
+        code = walk_shards(bringing, scratch, bring_part);
     while (code == ONWARD_OK && bringing->awaited > 0)
         code = transport_take(bringing->ow->transport, &bringing->inbox);
     transport_close_inbox(bringing->ow->transport, &bringing->inbox);
@@ -524,24 +363,15 @@ static int bring_shards(struct bringing *bringing, struct array_part *scratch)
  * readable, missing elements mean that the program's layout for the old lineup has gaps. */
 static int judge(struct onward *ow, const struct bringing *bringing)
 {
-    static const char advice[] = "the copies stay: resume with the program and the arguments of "
-                                 "before, or with another --local-dir";
-    const struct error *first = &bringing->error;
-    if (first->code == ONWARD_ERR_INPUT)
-        return error_set(&ow->error, first->code, "%.500s; %s", first->text, advice);
-    if (bringing->failed > 1)
-        return error_set(&ow->error, first->code,
-                         "%u local copies cannot be used, the first: %.400s", bringing->failed,
-                         first->text);
-    if (first->code != ONWARD_OK)
-        return error_set(&ow->error, first->code, "%s", first->text);
-    if (bringing->plan->lineup_rank >= 0 && !own_state_is_used(ow) &&
-        bringing->found != expected_elements(ow))
+    int code = copies_faults_report(&bringing->faults, ow);
+    if (code != ONWARD_OK)
+        return code;
+    if (bringing->plan->lineup_rank >= 0 && bringing->found != expected_elements(ow))
         return error_set(&ow->error, ONWARD_ERR_INPUT,
                          "local copies of step %lld: the parts that the program describes for %u "
                          "%ss lack elements; %s",
                          (long long)bringing->plan->state.step, bringing->plan->state.shard_count,
-                         message_text(MESSAGE_WORKER_NOUN), advice);
+                         message_text(MESSAGE_WORKER_NOUN), copies_faults_advice);
     return ONWARD_OK;
 }
 

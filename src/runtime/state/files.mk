@@ -3,6 +3,9 @@ libruntime_la_SOURCES += \
 	src/runtime/state/copies.c \
 	src/runtime/state/copies.h \
 	src/runtime/state/copies_bring.c \
+	src/runtime/state/copies_bring_own.c \
+	src/runtime/state/copies_faults.c \
+	src/runtime/state/copies_faults.h \
 	src/runtime/state/copies_flight.c \
 	src/runtime/state/copies_flight.h \
 	src/runtime/state/copies_room.c \

@@ -22,7 +22,7 @@
 enum { EARLY_COST_DIVISOR = 30, FREE_EARLY_NS = 1000000000 };
 
 /* The second round brings the bytes of the first one again, which costs a large part little. */
-enum { TWO_ROUNDS_BYTES = 4 * OWN_FIRST_ROUND_BYTES };
+enum { FIRST_ROUND_BYTES = 4 << 20, TWO_ROUNDS_BYTES = 4 * FIRST_ROUND_BYTES };
 
 /* Each part has one byte until it is restored or filled. */
 static int lay_out(void *context, const struct onward_role *role, struct onward_slab *slab)
@@ -108,16 +108,20 @@ struct own_shard own_state_shard(const struct onward *ow, uint32_t part)
     return (struct own_shard){own->rank, count_ranks(ow), &own->array, &own->loan};
 }
 
-int own_state_for_each(const struct onward *ow, background_job *job, void *context,
-                       struct error *error)
+int own_state_share_out(uint32_t count, background_job *job, void *context, struct error *error)
 {
-    uint32_t count = own_state_shard_count(ow);
     if (count > 1 && checkpoint_may_thread())
         return background_for_each(count, job, context, error);
     int code = ONWARD_OK;
     for (uint32_t i = 0; i < count && code == ONWARD_OK; i++)
         code = job(context, i, error);
     return code;
+}
+
+int own_state_for_each(const struct onward *ow, background_job *job, void *context,
+                       struct error *error)
+{
+    return own_state_share_out(own_state_shard_count(ow), job, context, error);
 }
 
 bool own_state_is_gone(const struct onward *ow)
@@ -352,14 +356,9 @@ void own_state_end_first_round(struct onward *ow, const struct own_lineup *lineu
     own->is_in_first_round = false;
 }
 
-bool own_state_is_in_first_round(const struct onward *ow)
-{
-    return ow->state->own.is_in_first_round;
-}
-
 uint64_t own_state_round_bytes(const struct onward *ow, uint64_t length)
 {
-    return own_state_is_in_first_round(ow) && length > OWN_FIRST_ROUND_BYTES ? OWN_FIRST_ROUND_BYTES
+    return ow->state->own.is_in_first_round && length > FIRST_ROUND_BYTES ? FIRST_ROUND_BYTES
                                                                              : length;
 }
 

@@ -14,7 +14,6 @@
 #include "store/io/image_place.h"
 
 enum { OWN_STATE_WANTED = ONWARD_FINISH + 1 };
-enum { OWN_FIRST_ROUND_BYTES = 4 << 20 };
 
 /* A part that the caller lends, in a file that becomes the copy. */
 struct own_loan {
@@ -99,7 +98,9 @@ uint32_t own_state_ranks_on_host(const struct onward *ow);
 /* A worker without such a state has one shard. */
 uint32_t own_state_shard_count(const struct onward *ow);
 struct own_shard own_state_shard(const struct onward *ow, uint32_t part);
-/* Calls `job` for each shard, in several threads if HDF5 allows that. */
+/* Calls `job` for each index below `count`, in several threads if HDF5 allows that. */
+int own_state_share_out(uint32_t count, background_job *job, void *context, struct error *error);
+/* The same for each shard. */
 int own_state_for_each(const struct onward *ow, background_job *job, void *context,
                        struct error *error);
 
@@ -142,7 +143,6 @@ int64_t own_state_filling_ns(const struct onward *ow);
 bool own_state_begin_first_round(struct onward *ow, uint64_t worker_bytes);
 /* `lineup` has a worker of -1 in a member without a role. */
 void own_state_end_first_round(struct onward *ow, const struct own_lineup *lineup);
-bool own_state_is_in_first_round(const struct onward *ow);
 /* Returns how many bytes this round brings of a part with that length. */
 uint64_t own_state_round_bytes(const struct onward *ow, uint64_t length);
 
