@@ -29,8 +29,7 @@ enum {
     BLOCK_BYTES = 16 << 10,  /* overwritten bytes are saved in whole blocks */
     SMALL_BYTES = 64 << 10,  /* a rest of this size is saved at once */
     RENAMED_BYTES = 8 << 20, /* a larger file is renamed before it is emptied, and not copied */
-    MOST_RANGES = 16,
-    MOST_CLAIMS = 256 /* After so many appends in a row, a file is the program's own log. */
+    MOST_RANGES = 16
 };
 
 struct range {
@@ -57,11 +56,6 @@ struct file {
     bool is_new;     /* created since the note */
     bool is_used;    /* since the note */
     bool is_on_network;
-};
-
-struct claims {
-    int count; /* since another process has appended */
-    int64_t end;
 };
 
 struct descriptor {
@@ -521,8 +515,8 @@ bool follow_claim_buffer(int fd)
     bool may_claim = files.ranks == 1 && files.phase == FILES_FOLLOWING;
     struct row *row = may_claim ? row_of(fd, &status) : NULL;
     size_t count = row && is_unwritten(fd, row) ? __fpending(descriptors[fd].stream) : 0;
-    struct claims *claims = count > 0 ? table_make(&claimed, row->path, sizeof *claims) : NULL;
-    if (!claims || claims->count == MOST_CLAIMS)
+    struct appended *newest = count > 0 ? table_make(&claimed, row->path, sizeof *newest) : NULL;
+    if (!newest)
         return true;
     if (fflush(descriptors[fd].stream) != 0)
         return false;
@@ -535,11 +529,11 @@ bool follow_claim_buffer(int fd)
     close(in);
     if (size <= 0)
         return true;
-    *claims = (struct claims){from == claims->end ? claims->count + 1 : 1, to};
     journal_retract();
     if (file->is_new)
         add_create(row->path, true);
-    if (appends_add(&file->appended, row->path, from, to, head, (size_t)size) &&
+    if (((from > 0 && appends_extend(newest, from, to)) ||
+         appends_add(newest, row->path, from, to, head, (size_t)size)) &&
         file->is_on_network)
         journal_sync_amendable();
     stamps_leave(row->path, fd);

@@ -69,6 +69,24 @@ START_TEST(a_shared_table_keeps_the_rows_of_other_jobs)
 }
 END_TEST
 
+START_TEST(a_table_stays_shared_after_many_rows_of_one_job)
+{
+    START (1, FRESH) {
+        arrive();
+        note(1);
+        for (int i = 0; i < 300; i++)
+            put("table", "a", "own;");
+        onward_files_suspend();
+        put("table", "a", "other;");
+        onward_files_resume();
+        put("table", "a", "own;");
+    }
+    START (2, 1) {
+    }
+    HOLDS("table", "other;");
+}
+END_TEST
+
 static void train(void)
 {
     START (1, FRESH) {
@@ -428,6 +446,7 @@ int main(void)
 {
     const TTest *tests[] = {logs_are_cut_and_their_bytes_kept,
                             a_shared_table_keeps_the_rows_of_other_jobs,
+                            a_table_stays_shared_after_many_rows_of_one_job,
                             notes_are_restored_in_any_order,
                             an_interrupted_rollback_is_finished,
                             bytes_overwritten_in_place_come_back,
