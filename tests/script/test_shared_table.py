@@ -20,6 +20,7 @@ def strike_twice(made, draw, variables):
         step = saved
     last = made.start(step, lambda _: False, **variables)
     assert (last.difference, last.failure, last.status) == (None, None, 0), made.text("work.err")
+    assert last.doubts == []
 
 
 @pytest.mark.parametrize("seed", range(int(os.environ.get("ONWARD_TEST_SWEEPS", 3))))

@@ -14,16 +14,20 @@
 /* The rollback ends before any rank goes on, so a process needs to look only once. */
 static enum { UNKNOWN, NONE, SOME } marks;
 
-static bool name_mark(char mark[PATH_MAX], const char *path)
+#define ROWS_FOLDER "files/rows"
+
+enum { LEAST_ROW_BYTES = 3 }; /* A measured time may have two digits more. */
+
+static bool name_mark(char mark[PATH_MAX], const char *folder, const char *path)
 {
-    return path_format(mark, "%s/" DOUBT_FOLDER "/%" PRIx64, files.run, table_hash(path));
+    return path_format(mark, "%s/%s/%" PRIx64, files.run, folder, table_hash(path));
 }
 
 void doubts_mark(const char *path, const char *reason)
 {
     char mark[PATH_MAX];
     files_suspended++;
-    int fd = name_mark(mark, path) && path_make_parents(mark)
+    int fd = name_mark(mark, DOUBT_FOLDER, path) && path_make_parents(mark)
                  ? open(mark, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)
                  : -1;
     if (fd >= 0) {
@@ -57,6 +61,25 @@ void doubts_settle(const char *path)
     char mark[PATH_MAX];
     if (marks == UNKNOWN)
         marks = path_join(mark, files.run, "/" DOUBT_FOLDER) && path_exists(mark) ? SOME : NONE;
-    if (marks == SOME && name_mark(mark, path))
+    if (marks == SOME && name_mark(mark, DOUBT_FOLDER, path))
         (void)unlink(mark); /* Most files have no mark. */
+}
+
+void doubts_expect_row(const char *path, int64_t bytes)
+{
+    char mark[PATH_MAX];
+    if (bytes >= LEAST_ROW_BYTES && name_mark(mark, ROWS_FOLDER, path) && path_make_parents(mark))
+        path_mark_number(mark, bytes);
+}
+
+/* A script may leave out a row that it finds, and then adds a later one. */
+void doubts_check_row(const char *path, int64_t bytes)
+{
+    char mark[PATH_MAX];
+    int64_t first =
+        files.start > 1 && name_mark(mark, ROWS_FOLDER, path) ? path_read_number(mark) : -1;
+    if (first > 0 && unlink(mark) == 0 && bytes >= LEAST_ROW_BYTES && 2 * bytes >= first &&
+        (!files.is_script || files.progress->repeats_steps))
+        doubts_add(path, "has a row twice: others write that file too, so the restore has left "
+                         "the row that a repeated step has now added again");
 }

@@ -18,4 +18,10 @@ void doubts_risk(const char *path, const char *reason);
 /* Nothing is left of what the file had. */
 void doubts_settle(const char *path);
 
+/* A rollback leaves a shared file with a write of the lost steps, which had added `bytes`. */
+void doubts_expect_row(const char *path, int64_t bytes);
+/* The program has added `bytes` to what the file had. A table with keys hardly grows when that
+ * write is repeated. A list grows again, which is a doubt. */
+void doubts_check_row(const char *path, int64_t bytes);
+
 #endif

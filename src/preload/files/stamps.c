@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "preload/files/doubts.h"
 #include "preload/files/first_versions.h"
 #include "preload/files/mirror.h"
 #include "preload/files/table.h"
@@ -22,6 +24,7 @@ struct hold {
     pid_t holder; /* or 0 */
     int count;    /* since the note */
     bool builds_on_it, has_read;
+    int64_t found_size;
     char left[STAMP_BYTES];
 };
 
@@ -55,6 +58,11 @@ void stamp_take(const char *path, char stamp[STAMP_BYTES])
 int stamp_content_length(const char *stamp)
 {
     return (int)strcspn(stamp, " ");
+}
+
+int64_t stamp_size(const char *stamp)
+{
+    return strtoll(stamp, NULL, 16);
 }
 
 /* Samples may miss a change in place, so the time of a large file counts too. */
@@ -138,6 +146,7 @@ bool stamps_hold(const char *path, bool builds_on_it, bool is_created)
     int64_t begun_ns = journal_next_time_ns();
     if (!is_created)
         stamp_take(path, found);
+    hold->found_size = stamp_size(found);
     /* No other entry may tell of this change, and the host may be lost before it ends. */
     if (journal_add_stamp(ENTRY_FOUND, path, found, 0, begun_ns) && hold->count > 0 &&
         files.is_run_on_network && !files.is_executed)
@@ -159,6 +168,8 @@ static void leave(const char *path, struct hold *hold, int fd)
     else
         stamp_take(path, hold->left);
     hold->holder = 0;
+    if (hold->builds_on_it)
+        doubts_check_row(path, stamp_size(hold->left) - hold->found_size);
     if (hold->has_read)
         mirror_add(path, OUTPUT_TABLE);
     journal_add_stamp(ENTRY_LEFT, path, hold->left, hold->builds_on_it, ended_ns);

@@ -21,6 +21,8 @@ bool stamp_differs(const char *before, const char *now);
 bool stamp_has_time_of(const char *stamp, const char *path);
 /* Returns the length of the part of a stamp that depends only on the file's bytes. */
 int stamp_content_length(const char *stamp);
+/* Returns 0 for a stamp without a size. */
+int64_t stamp_size(const char *stamp);
 /* Describes the last bytes before `end`, for a file that stays open and grows. */
 void stamp_take_end(const char *path, int64_t end, char stamp[STAMP_BYTES]);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "preload/files/doubts.h"
 #include "preload/files/stamps.h"
 #include "preload/files/undo.h"
 
@@ -15,6 +16,7 @@ struct file {
     size_t doubt;    /* an ENTRY_FOUND that differs, unless another holder has caused that */
     size_t foreign;  /* the newest entry before which somebody else has written */
     size_t appended; /* the newest ENTRY_APPEND */
+    const struct entry *first_found, *first_left; /* of the first hold behind the note */
     bool is_doubt_within_start, builds_on_it, is_shared;
     bool is_newly_foreign; /* No entry tells of that write yet. */
     bool is_source;        /* It was renamed to a file that stays. */
@@ -52,6 +54,8 @@ static void settle_doubt(struct file *file)
 static void read_stamp(struct writers *writers, struct file *file, const struct entry *entry)
 {
     size_t place = (size_t)(entry - writers->history->at) + 1;
+    if (place > writers->note_index && entry->head.step != STEP_ROLLBACK && !file->first_left)
+        *(entry->head.kind == ENTRY_LEFT ? &file->first_left : &file->first_found) = entry;
     if (entry->head.kind == ENTRY_LEFT) {
         file->holders -= file->holders > 0;
         file->builds_on_it = entry->head.number;
@@ -214,6 +218,10 @@ static void name(const struct writers *writers, const char *path, const struct e
     enum entry_kind kind = entry->head.kind;
     const struct file *file = table_find(&writers->files, path)->value;
     bool exists = lstat(path, &status) == 0;
+    if (exists && file->first_found && file->first_left && !writers->gives_back &&
+        (size_t)(file->first_found - writers->history->at) + 1 < file->foreign)
+        doubts_expect_row(path, stamp_size(file->first_left->other) -
+                                    stamp_size(file->first_found->other));
     if (!file->is_source && (exists ? kind != ENTRY_LENGTH || status.st_size != entry->head.number
                                     : kind != ENTRY_CREATE))
         files_warn(path, "has been %s by somebody else, so the restore leaves it as it is",

@@ -139,6 +139,40 @@ START_TEST(a_shared_table_that_the_failure_has_emptied_comes_back)
 }
 END_TEST
 
+static void rewrite(const char *path, const char *text)
+{
+    ck_assert_str_ne(content(path), "(missing)");
+    (*path == 'r' ? replace(path, text) : put(path, "w", text));
+}
+
+/* The second start fails before it has repeated the write. */
+START_TEST(a_row_that_a_shared_list_gets_twice_is_a_doubt)
+{
+    static const char *const lists[] = {"list", "replaced"};
+    const char *list = lists[_i];
+    put(list, "w", "[]");
+    put("table", "w", "{}");
+    START (1, FRESH) {
+        arrive();
+        note(1);
+        rewrite(list, "[own]");
+        rewrite("table", "{own: 0.5 s}");
+    }
+    put(list, "w", "[own, other]");
+    put("table", "w", "{own: 0.5 s, other: 1 s}");
+    START (2, 1) {
+    }
+    START (3, 1) {
+        arrive();
+        rewrite("table", "{own: 0.5125 s, other: 1 s}");
+        rewrite("table", "{own: 0.5125 s, other: 1 s, next: 1 s}");
+        ck_assert_str_eq(matching("run/doubts/*"), "");
+        rewrite(list, "[own, other, own]");
+        ck_assert_str_ne(matching("run/doubts/*"), "");
+    }
+}
+END_TEST
+
 START_TEST(a_write_between_unlocking_and_closing_stays)
 {
     for (int way = 0; way < 3; way++) {
@@ -413,6 +447,7 @@ int main(void)
     tcase_add_checked_fixture(all, make_home, remove_home);
     for (size_t i = 0; i < sizeof tests / sizeof *tests; i++)
         tcase_add_test(all, tests[i]);
+    tcase_add_loop_test(all, a_row_that_a_shared_list_gets_twice_is_a_doubt, 0, 2);
     tcase_add_loop_test(all, a_sweep_loses_no_row, 0, SEEDS);
     suite_add_tcase(suite, all);
     return run_suite(suite);
