@@ -104,7 +104,7 @@ static int restore(struct line *line)
             table_remove(outputs, row);
     }
     if (code == ONWARD_OK)
-        code = mirror_restore(outputs);
+        code = mirror_restore(outputs, !is_complete && line->index.has_ranks);
     if (code == ONWARD_OK)
         mirror_update();
     if (code == ONWARD_OK && is_complete && (code = check_inputs(line)) == ONWARD_ERR_INPUT)

@@ -213,7 +213,19 @@ static bool bring_back(const struct versions *file, const char *source)
     return true;
 }
 
-static int restore_file(const char *path, const struct output *output)
+/* The script may clear away an output behind its command, as it does without onward. */
+static bool was_cleared_earlier(const char *path, const struct output *output)
+{
+    char above[PATH_MAX];
+    struct stat status;
+    for (bool has_more = !output->host && path_join(above, path, ""); has_more;
+         has_more = path_go_up(above))
+        if (lstat(above, &status) == 0)
+            return job_time_ns(status.st_ctim, 0) < files.job.begin_ns;
+    return false;
+}
+
+static int restore_file(const char *path, const struct output *output, bool is_made_again)
 {
     struct versions file;
     find_versions(&file, path, output);
@@ -232,12 +244,14 @@ static int restore_file(const char *path, const struct output *output)
     if (source) {
         path_date_directory(path);
         writers_adopt(path);
-    } else /* A job script may clear away the outputs of a line that is complete. */
-        (files.rank < 0 || (output->flags & OUTPUT_UNSURE) ? files_warn : doubts_add)(
-            path, "%s, and has been %s since. onward has no copy of it",
-            output->flags & OUTPUT_UNSURE ? "was written while this command ran"
-                                          : "is an output of this command",
-            file.now.st_mode ? "changed" : "removed");
+    } else
+        (is_made_again || (output->flags & (OUTPUT_UNSURE | OUTPUT_UNKEPT)) ||
+                 (files.rank < 0 && was_cleared_earlier(path, output))
+             ? files_warn
+             : doubts_add)(path, "%s, and has been %s since. onward has no copy of it",
+                           output->flags & OUTPUT_UNSURE ? "was written while this command ran"
+                                                         : "is an output of this command",
+                           file.now.st_mode ? "changed" : "removed");
     mirror_adopt(path, output, source == file.copy_path ? 0 : MIRROR_REWRITTEN);
     return ONWARD_OK;
 }
@@ -253,7 +267,7 @@ static void restore_directory(const char *path, const struct output *output, boo
 }
 
 /* All verdicts come first, because putting a file back changes the times of its directories. */
-int mirror_restore(const struct table *outputs)
+int mirror_restore(const struct table *outputs, bool are_made_again)
 {
     char parent[PATH_MAX];
     struct versions file;
@@ -279,7 +293,7 @@ int mirror_restore(const struct table *outputs)
             else if (*verdict == COMES_BACK && directories)
                 restore_directory(row->path, output, table_find(&parents, row->path));
             else if (*verdict == COMES_BACK)
-                code = restore_file(row->path, output);
+                code = restore_file(row->path, output, are_made_again);
             else if (output->mode)
                 mirror_adopt(row->path, output, *verdict == IS_SAME ? 0 : MIRROR_REWRITTEN);
         }

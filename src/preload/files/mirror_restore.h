@@ -5,9 +5,10 @@
 
 #include "preload/files/mirror_index.h"
 
-/* `outputs` are those of an index. A warning names each one that is lost. The next mirror_update
- * takes the files as they then are. Returns an enum onward_error. */
-int mirror_restore(const struct table *outputs);
+/* `outputs` are those of an index. A lost one is a doubt (doubts.h), or a warning if they
+ * `are_made_again` in each start. The next mirror_update takes the files as they then are. Returns
+ * an enum onward_error. */
+int mirror_restore(const struct table *outputs, bool are_made_again);
 /* Returns whether that call would name this output. */
 bool mirror_restore_lacks(const char *path, const struct output *output);
 

@@ -494,7 +494,7 @@ static int undo_job_script(const struct rollback *rollback)
     int code =
         mirror_index_load(&index, (struct index_choice){needs_rank, is_own_output, rollback});
     if (code == ONWARD_OK)
-        code = mirror_restore(&index.outputs);
+        code = mirror_restore(&index.outputs, false);
     table_clear(&index.outputs);
     /* The task has begun outside of a job, or under a release without the mirror. */
     for (size_t i = 0; !index.has_ranks && i < rollback->history.count; i++) {
