@@ -29,6 +29,8 @@ static void end_step(struct onward *ow)
         return; /* the state of complete_step survives, in the program's arrays or in a slot */
     if (!sums_are_whole(ow) || !sums_meet(ow) || !read_only_end_step(ow))
         return;
+    if (!turns_hold(ow))
+        return;
     ow->complete_step++;
     mark_complete_step(ow);
     slots_commit(ow);

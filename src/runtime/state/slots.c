@@ -11,7 +11,7 @@
 #include "runtime/state/state.h"
 #include "store/io/hash.h"
 
-enum { REMOVAL_CHECK_NS = 20000000, WATCHED_STEPS = 6 };
+enum { REMOVAL_CHECK_NS = 20000000 };
 
 /* The program itself keeps an ONWARD_ATOMIC array consistent. A sharded array has no single-step
  * state to go back to. With read-only arrays, a loss can discard step 0 after the program has left
@@ -165,37 +165,11 @@ static void renew_if_removed(struct onward *ow)
         renew(ow);
 }
 
-static bool take_turns(const struct protected_array *one, const struct protected_array *other)
+bool slots_has_changed(const struct onward *ow, uint32_t array)
 {
-    return one->bytes == other->bytes && !(one->changes & other->changes) &&
-           __builtin_popcount(one->changes) > 1 && __builtin_popcount(other->changes) > 1;
-}
-
-/* A restore cannot swap the program's pointers back. This only warns, because a program that
- * chooses its buffer by the step's number looks the same, and is right. */
-static void watch_for_swaps(struct onward *ow)
-{
-    struct slots *slots = &ow->state->slots;
-    struct protected_array *arrays = ow->state->protected;
-    char text[WARNING_BYTES];
-    if (!slots->has_step_before || slots->watched_steps == WATCHED_STEPS)
-        return;
-    for (uint32_t i = 0; i < ow->array_count; i++)
-        if (!has_no_slots(ow, i) && !arrays[i].is_ours && !arrays[i].pointer &&
-            memcmp(local_current(slots->local, i), ow->arrays[i].data, arrays[i].bytes) != 0)
-            arrays[i].changes |= 1u << slots->watched_steps;
-    if (++slots->watched_steps < WATCHED_STEPS || ow->role.rank != 0)
-        return;
-    for (uint32_t i = 0; i < ow->array_count; i++)
-        for (uint32_t k = i + 1; k < ow->array_count; k++)
-            if (take_turns(&arrays[i], &arrays[k])) {
-                snprintf(text, sizeof text,
-                         "the arrays %.32s and %.32s change in turns. If steps swap pointers to "
-                         "them, a loss makes the result wrong: expected ONWARD_BY_POINTER",
-                         ow->arrays[i].name, ow->arrays[k].name);
-                worker_note_warning(ow, text);
-                return;
-            }
+    return !has_no_slots(ow, array) &&
+           memcmp(local_current(ow->state->slots.local, array), ow->arrays[array].data,
+                  ow->state->protected[array].bytes) != 0;
 }
 
 void slots_commit(struct onward *ow)
@@ -206,7 +180,6 @@ void slots_commit(struct onward *ow)
     ow->state->slots.has_step = true;
     ow->state->slots.lost_initial = false;
     take_arriving(ow);
-    watch_for_swaps(ow);
     for (uint32_t i = 0; i < ow->array_count; i++)
         if (!has_no_slots(ow, i) && !ow->state->protected[i].is_ours)
             memcpy(local_next(ow->state->slots.local, i), ow->arrays[i].data,

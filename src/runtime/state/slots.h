@@ -18,7 +18,6 @@ struct slots {
     bool lost_initial;    /* the program's memory holds neither that state nor the initial values */
     int64_t step;         /* of the newest commit */
     bool has_step_before; /* the commit before was that of the step before */
-    int watched_steps;    /* in which arrays that take turns were looked for */
     int64_t check_ns;     /* when to check next whether the file was removed */
 };
 
@@ -44,6 +43,9 @@ struct local_id slots_local_id(const struct onward *ow, uint64_t *bytes);
 /* Returns true if no array is ONWARD_ATOMIC or sharded. The slots then keep the state after
  * complete_step through any failure. */
 bool slots_have_all(const struct onward *ow);
+
+/* Returns whether the running step has changed an array of the program. False without slots. */
+bool slots_has_changed(const struct onward *ow, uint32_t array);
 
 /* Creates the slots and fills them with the initial values, unless they exist. Not collective. */
 int slots_create(struct onward *ow);

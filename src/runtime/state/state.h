@@ -21,7 +21,6 @@ struct protected_array {
     struct pages_file initial_file; /* holds `initial` for a relay */
     bool is_written;                /* onward_write has handed out the initial values */
     const void *pointer;   /* the program's pointer to an array of ONWARD_BY_POINTER, or NULL */
-    unsigned changes;      /* a bit for each watched step that changed the array (slots.c) */
     void *arriving;        /* receive buffer of slots_keep_state; NULL: none */
     onward_layout *layout; /* of a sharded array; see shards.h */
     void *context;         /* passed to layout */

@@ -23,6 +23,8 @@ libruntime_la_SOURCES += \
 	src/runtime/worker/step_errors.h \
 	src/runtime/worker/sums.c \
 	src/runtime/worker/sums.h \
+	src/runtime/worker/turns.c \
+	src/runtime/worker/turns.h \
 	src/runtime/worker/worker.c \
 	src/runtime/worker/worker.h \
 	src/runtime/worker/worker_checkpoint.c \

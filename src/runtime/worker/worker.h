@@ -13,6 +13,7 @@
 #include "runtime/worker/speed.h"
 #include "runtime/worker/step_errors.h"
 #include "runtime/worker/sums.h"
+#include "runtime/worker/turns.h"
 #include "runtime/worker/worker_checkpoint.h"
 
 /* Data and timers for messages to the controller. Only worker.c uses the fields. */
@@ -34,6 +35,7 @@ struct worker {
     struct deal deal;
     struct delay delay;
     struct nan_look nan;
+    struct turns turns;
     struct pieces pieces;
     struct ending ending;
     struct step_errors errors;

@@ -118,6 +118,12 @@ static void swap(void)
     state = other;
 }
 
+static void choose_by_step(void)
+{
+    state = buffers + role.step % 2;
+    swap();
+}
+
 static void keep_rank(void)
 {
     static int first_rank = -1;
@@ -148,7 +154,7 @@ static const struct {
              {"world", ask_world},      {"real-world", ask_world}, {"prologue", use_seed},
              {"own", keep_own},         {"swaps", swap},           {"fixed", keep_rank},
              {"abort", go_wrong},       {"stop", go_wrong},        {"truncate", go_wrong},
-             {"swaps-unseen", swap}};
+             {"swaps-unseen", swap},    {"turns", choose_by_step}};
 
 int main(int argc, char **argv)
 {
@@ -169,10 +175,11 @@ int main(int argc, char **argv)
         return fprintf(stderr, "%s\n", onward_text(NULL)), 1;
     if (is("real-world"))
         MPI_Comm_rank(MPI_COMM_WORLD, &rank);
-    for (int i = 0; i < 2 && is("swaps-unseen"); i++)
+    bool has_two = is("swaps-unseen") || is("turns");
+    for (int i = 0; i < 2 && has_two; i++)
         onward_protect(ow, i ? "odd" : "even", &buffers[i], ONWARD_DOUBLE, 1, (uint64_t[]){1},
                        ONWARD_REPLICATED);
-    if (!is("swaps-unseen"))
+    if (!has_two)
         onward_protect(ow, "state", &state, ONWARD_DOUBLE, 1, (uint64_t[]){1},
                        ONWARD_REPLICATED | ONWARD_BY_POINTER);
     while ((verdict = onward_next(ow, &role)) > ONWARD_DONE) {
