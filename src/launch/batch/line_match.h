@@ -6,8 +6,8 @@
  *     address   a node, an IP address, a port, --rdzv_id       the new text, or they cannot meet
  *     label     a time stamp, the job's ID, a UUID, --run_id   the old text, or their files split
  *
- * A number counts as a time stamp only if it shows the time of its own allocation. So a date that
- * selects data is a real setting, as is every other difference. No function here looks at a file.
+ * A number counts as a time stamp only if it shows the time of its own allocation. Any other
+ * date is a real setting, as is every other difference. No function here looks at a file.
  */
 #ifndef LAUNCH_LINE_MATCH_H
 #define LAUNCH_LINE_MATCH_H

@@ -9,6 +9,7 @@
 #include "base/match.h"
 #include "base/say.h"
 #include "host/keeper/channel.h"
+#include "launch/batch/ask.h"
 #include "launch/batch/batch.h"
 #include "launch/batch/line_match.h"
 #include "launch/follow/event.h"
@@ -192,6 +193,37 @@ static const char *name_word(const json_t *words, size_t at)
     return before;
 }
 
+struct dated_data {
+    const struct line_origins *origins;
+    char run[PATH_MAX];
+    struct words *difference;
+    bool is_found;
+};
+
+static void find_dated_data(void *context, const char *was, const char *is)
+{
+    struct dated_data *data = context;
+    if (data->is_found || !line_has_stamp(&data->origins->was, was))
+        return;
+    data->is_found = word_evidence_selects_data(data->origins, data->run, was, is);
+    if (data->is_found && data->difference)
+        words_add(data->difference, "the data of %.200s where this command has %.200s", was, is);
+}
+
+/* A requeued job ends what it has begun. But each job of a chain may have a day of its own. */
+static bool has_other_dated_data(const json_t *was, const json_t *is,
+                                 const struct line_origins *origins, struct words *difference)
+{
+    struct dated_data data = {.origins = origins, .difference = difference};
+    char *base = channel_decode(json_object_get(was, "base"), NULL);
+    if (base && strcmp(origins->was.job, origins->is.job) != 0 &&
+        !batch_variable(JOB_BOOK_FOLLOWS_VARIABLE) &&
+        file_join(data.run, sizeof data.run, base, event_text(was, "task"), NULL) == ONWARD_OK)
+        line_entry_list_labels(was, is, find_dated_data, &data);
+    free(base);
+    return data.is_found;
+}
+
 static json_t *match(const json_t *was, const json_t *is, const json_t *evidence,
                      bool notes_guesses, struct words *difference)
 {
@@ -215,6 +247,7 @@ static json_t *match(const json_t *was, const json_t *is, const json_t *evidence
         free(one);
         free(other);
     }
+    matches = matches && !has_other_dated_data(was, is, &origins, difference);
     clear_origins(&origins);
     if (matches)
         return words;

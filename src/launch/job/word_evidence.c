@@ -107,3 +107,43 @@ bool word_evidence_is_same(const struct line_origins *origins, const char *was, 
     return (id == GUESS_OWN_OUTPUT || is_new_folder(origins, was, is)) &&
            (origins->notes_guesses ? guess(id, is) : guess_is_allowed(id));
 }
+
+struct selection {
+    const struct line_origins *origins;
+    const char *was, *is;
+    size_t skipped;
+    bool is_found;
+};
+
+static bool is_older_file(const char *path, time_t begin_s)
+{
+    struct stat status;
+    return stat(path, &status) == 0 && S_ISREG(status.st_mode) &&
+           status.st_mtime < begin_s - CLOCK_SKEW_S;
+}
+
+static bool find_selected(void *context, const char *place, const struct stat *status, int depth)
+{
+    char new[PATH_MAX];
+    struct selection *selection = context;
+    const char *old = place + selection->skipped, *at = strstr(old, selection->was);
+    (void)status, (void)depth;
+    selection->is_found |= at &&
+                           path_format(new, "%.*s%s%s", (int)(at - old), old, selection->is,
+                                       at + strlen(selection->was)) &&
+                           is_older_file(old, selection->origins->was.begin_s) &&
+                           is_older_file(new, selection->origins->is.begin_s);
+    return !selection->is_found;
+}
+
+bool word_evidence_selects_data(const struct line_origins *origins, const char *run,
+                                const char *was, const char *is)
+{
+    char inputs[PATH_MAX];
+    struct selection selection = {origins, was, is, 0, false};
+    if (find_selected(&selection, was, NULL, 0) && first_versions_path(inputs, run, "tree", "")) {
+        selection.skipped = strlen(inputs);
+        path_walk(inputs, find_selected, &selection);
+    }
+    return selection.is_found;
+}

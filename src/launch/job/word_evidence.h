@@ -16,5 +16,9 @@ json_t *word_evidence_gather(const char *run);
 bool word_evidence_is_output(const json_t *evidence, const char *path);
 /* For line_origins.is_same. */
 bool word_evidence_is_same(const struct line_origins *origins, const char *was, const char *is);
+/* Returns whether two fields name two inputs that were there before their allocations. A field may
+ * also be a part of the path of a file that the task's setup has read. */
+bool word_evidence_selects_data(const struct line_origins *origins, const char *run,
+                                const char *was, const char *is);
 
 #endif

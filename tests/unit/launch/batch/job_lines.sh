@@ -134,6 +134,17 @@ allocate 7 0 SLURM_JOB_DEPENDENCY=singleton || [ $? = 75 ] || fail "expected the
 allocate 8 0 SLURM_JOB_DEPENDENCY=singleton; says 'task work-7 goes on'
 allocate 9 0 SLURM_JOB_DEPENDENCY=singleton; says 'job 9 begins anew'; ran a; requeued 0
 
+# Each job of a chain gets the data of its own time, while a requeued job keeps its first data.
+now=$(date +%s)
+for ago in 1 2 3; do touch -d yesterday "$work/$((now - ago)).csv"; done
+story daily <<END
+exec onward mpirun --requeue -n 1 work a $work/\$SLURM_JOB_START_TIME.csv
+END
+touch stop.a
+allocate 7 0 SLURM_JOB_DEPENDENCY=singleton SLURM_JOB_START_TIME=$((now - 3)); touch stop.a
+allocate 7 1 SLURM_JOB_DEPENDENCY=singleton SLURM_JOB_START_TIME=$((now - 2)); ran "a $work/$((now - 3)).csv"
+allocate 8 0 SLURM_JOB_DEPENDENCY=singleton SLURM_JOB_START_TIME=$((now - 1)); ran "a $work/$((now - 1)).csv"
+
 # A sweep in a chain passes its settings in a variable.
 story swept <<END
 exec onward mpirun -n 1 diverge
