@@ -18,6 +18,7 @@ libbase_la_SOURCES = \
 	src/base/error.c \
 	src/base/error.h \
 	src/base/grow.h \
+	src/base/first_build.h \
 	src/base/first_versions.h \
 	src/base/guess.c \
 	src/base/guess.h \

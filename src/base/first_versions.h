@@ -4,7 +4,8 @@
 #define BASE_FIRST_VERSIONS_H
 
 #define FIRST_VERSIONS_FOLDER "first-versions" /* in the run directory */
-#define FIRST_VERSIONS_CHANGED "changed"       /* in that folder */
+#define FIRST_VERSIONS_CHANGED "changed"       /* in that folder, as is the next one */
+#define FIRST_VERSIONS_STARTED "started"
 
 /* The launcher sets these: the run directory; the library to preload, if the program gets its first
  * versions alone (preload/files/first_inputs.h); and 1 if that program tells when its setup ends.

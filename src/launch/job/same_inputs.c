@@ -126,8 +126,9 @@ static void begin_first_versions(const struct same_inputs *same, const struct ta
     while (kind->has_ranks && at < record->argument_count &&
            strcmp(record->arguments[at++], "--") != 0)
         continue;
-    if (!task_record_has_fixed_ranks(record) && at < record->argument_count)
-        first_programs_preload(record->arguments[at], kind->links_library);
+    bool has_fixed_ranks = task_record_has_fixed_ranks(record);
+    if (!(has_fixed_ranks && kind->saves_ranks) && at < record->argument_count)
+        first_programs_preload(record->arguments[at], kind->links_library && !has_fixed_ranks);
 }
 
 void same_inputs_renew(struct same_inputs *same, const struct launch_options *options,
@@ -326,6 +327,7 @@ static void look(void *context, struct display *display)
 {
     struct same_inputs *same = context;
     inputs_watch(same->inputs, same->rundir, false);
+    first_programs_add_started(same->run);
     if (same->hooks.look)
         same->hooks.look(same->hooks.look_context, display);
 }

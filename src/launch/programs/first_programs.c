@@ -1,11 +1,13 @@
 /* first_programs.c - see first_programs.h. */
 #include "launch/programs/first_programs.h"
 
+#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/file_head.h"
 #include "base/match.h"
 #include "base/path_traits.h"
@@ -16,7 +18,7 @@
 #include "preload/files/first_versions.h"
 #include "store/inputs/content.h"
 
-enum { MOST_COPIED_BYTES = 1 << 30, MOST_NAMED = 4 };
+enum { MOST_COPIED_BYTES = 1 << 30, MOST_NAMED = 4, LOOK_EVERY_NS = 100000000 };
 
 struct keeping {
     const struct first_start *start;
@@ -122,6 +124,26 @@ void first_programs_add(const char *run, const char *program)
         return;
     keep_named(&keeping, program, program, NULL);
     close_list(keeping.list, path);
+}
+
+/* A program that is younger than the task may be one that the wrapper builds. */
+void first_programs_add_started(const char *run)
+{
+    static int64_t next_ns;
+    struct stat begun, status;
+    char link[PATH_MAX], program[PATH_MAX];
+    if (clock_ns() < next_ns)
+        return;
+    next_ns = clock_ns() + LOOK_EVERY_NS;
+    DIR *folder = first_versions_path(link, run, FIRST_VERSIONS_STARTED, "") ? opendir(link) : NULL;
+    for (const struct dirent *each; folder && (each = readdir(folder));)
+        if (first_versions_path(link, run, FIRST_VERSIONS_STARTED "/", each->d_name) &&
+            path_read_link(link, program) && unlink(link) == 0 && stat(program, &status) == 0 &&
+            first_versions_path(link, run, FIRST_VERSIONS_BEGUN, "") && lstat(link, &begun) == 0 &&
+            time_ns(status.st_mtim) <= time_ns(begun.st_mtim))
+            first_programs_add(run, program);
+    if (folder)
+        closedir(folder);
 }
 
 /* ---- edits ---- */
@@ -238,6 +260,8 @@ void first_programs_begin(const struct first_start *start)
         take_edits(run);
     first_versions_mark(run, FIRST_VERSIONS_BEGUN);
     keep_programs(start);
+    if (first_versions_path(path, run, FIRST_VERSIONS_STARTED, ""))
+        (void)mkdir(path, 0700); /* An earlier start may have made it. */
     if (first_versions_path(path, run, "job", ""))
         unlink(path);
     make_link(run, "job", "", start->job);
@@ -260,12 +284,11 @@ void first_programs_preload(const char *program, bool has_setup)
         return;
     const char *name = path_name(program);
     bool is_wrapper = is_one_of(name, shells) || !strcmp(name, "env") || is_shell_script(path);
-    if (has_setup && is_wrapper)
+    if (is_wrapper)
         setenv("ASAN_OPTIONS", "verify_asan_link_order=0", 0);
     if (has_setup)
         setenv(FIRST_VERSIONS_SETUP_VARIABLE, "1", 1);
-    if (begins_with(name, "python") || path_is(name, PATH_PYTHON) ||
-        (has_setup &&
-         (is_wrapper || (library_of_mpi_is_used(path) && !library_of_sanitizer_is_used(path)))))
+    if (is_wrapper || begins_with(name, "python") || path_is(name, PATH_PYTHON) ||
+        (has_setup && library_of_mpi_is_used(path) && !library_of_sanitizer_is_used(path)))
         setenv(FIRST_VERSIONS_PRELOAD_VARIABLE, library, 1);
 }

@@ -27,9 +27,11 @@ void first_programs_begin(const struct first_start *start);
 
 /* Keeps the program of a rank, which only a wrapper script may have named. The path may be "". */
 void first_programs_add(const char *run, const char *program);
+/* The same for the programs that have asked for it (base/first_build.h). Call this often. */
+void first_programs_add_started(const char *run);
 
 /* Lets a program that follows no files get its first versions all the same. `has_setup` says that
- * the program uses libonward or Python's module. */
+ * the program tells the end of its setup, as libonward and Python's module do. */
 void first_programs_preload(const char *program, bool has_setup);
 
 /* Returns whether any file differs from its first version. */

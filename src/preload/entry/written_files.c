@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
-#include "base/first_versions.h"
+#include "base/first_build.h"
 #include "base/job_files.h"
 #include "base/job_step.h"
 #include "base/match.h"
@@ -214,16 +214,6 @@ WRAPPER(int, renameat2, (int from, const char *old, int at, const char *path, un
                      : (int)syscall(SYS_renameat2, from, old, at, path, flags), WRITTEN_TREE, at, path);)
 // clang-format on
 
-/* The launcher changes only the words of the command, so a wrapper starts the new build. */
-static void run_first_version(const char *program, char **argv)
-{
-    char link[2 * PATH_MAX];
-    snprintf(link, sizeof link, "%.3900s" FIRST_VERSIONS_FOLDER "/" FIRST_VERSIONS_CHANGED "%s",
-             run, program);
-    if (*program && exists(link))
-        syscall(SYS_execve, link, argv, environ);
-}
-
 __attribute__((constructor)) static void find_list(int argc, char **argv)
 {
     static const char *const log_openers[] = {"tee",  "sh",  "dash", "bash",    "zsh",
@@ -235,10 +225,11 @@ __attribute__((constructor)) static void find_list(int argc, char **argv)
     if (length <= 0 || length > PATH_MAX - 2 * NAME_MAX)
         return;
     memcpy(run, folder, (size_t)length); /* with its last slash */
-    if (exists(strcat(strcpy(program, run), FIRST_VERSIONS_FOLDER "/" FIRST_VERSIONS_CHANGED))) {
-        has_first_scripts = is_one_of(constructor_find_program(program), log_openers);
-        run_first_version(program, argv);
-    }
+    bool is_shell = is_one_of(constructor_find_program(program), log_openers);
+    first_build_enter(run, program, argv);
+    has_first_scripts =
+        is_shell &&
+        exists(strcat(strcpy(program, run), FIRST_VERSIONS_FOLDER "/" FIRST_VERSIONS_CHANGED));
     strcat(strcpy(program, run), JOB_FILES_FOLDER "/");
     if (!exists(program) || gethostname(host, sizeof host - 1) != 0)
         return;

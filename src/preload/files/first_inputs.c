@@ -3,15 +3,18 @@
 
 #include <dlfcn.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/first_build.h"
 #include "base/match.h"
 #include "base/path_traits.h"
 #include "preload/files/call.h"
 #include "preload/files/files.h"
+#include "preload/files/job.h"
 #include "preload/files/table.h"
 
 /* These hold for each process. A setup that reads more has a data set, and no settings. The first
@@ -23,7 +26,8 @@ enum {
     SMALL_BYTES = 256 << 10,
     MOST_COPIED_BYTES = 16 << 20, /* of the files that are not small */
     MOST_SUMMED_BYTES = 256 << 20,
-    SAMPLED_BYTES = 1 << 20
+    SAMPLED_BYTES = 1 << 20,
+    SAMPLED_BYTES_OF_OTHERS = 128 << 10
 };
 
 static struct {
@@ -33,6 +37,9 @@ static struct {
     int64_t begun_ns, copied_bytes, summed_bytes;
     int code_count, data_count;
     struct table looks; /* of struct look, for the paths that have a first version */
+    /* The setup has opened these files, which have no first version. They are older than the task,
+     * or else younger. */
+    struct table others, younger;
     char lost[PATH_MAX];
 } inputs;
 
@@ -61,7 +68,7 @@ void first_inputs_begin(bool has_setup)
     inputs.is_on = true;
 }
 
-bool first_inputs_begin_alone(const char *run)
+bool first_inputs_begin_alone(const char *run, char **argv)
 {
     static const char *const wrappers[] = {"sh", "bash", "dash", "zsh", "env", "onward-gang", NULL};
     char program[PATH_MAX] = "";
@@ -69,11 +76,13 @@ bool first_inputs_begin_alone(const char *run)
                *name = path_read_link("/proc/self/exe", program) ? path_name(program) : "";
     bool is_wrapper = is_one_of(name, wrappers), is_python = begins_with(name, "python");
     bool is_elastic = dlsym(RTLD_DEFAULT, "onward_next") != NULL;
+    bool has_setup = getenv(FIRST_VERSIONS_SETUP_VARIABLE) != NULL;
     (void)dlerror();
-    if ((is_wrapper || is_python || is_elastic) && files_describe_task(run) == ONWARD_OK &&
-        call_follow_forks()) {
+    first_build_enter(run, program, argv);
+    if ((is_python || (has_setup && (is_wrapper || is_elastic))) &&
+        files_describe_task(run) == ONWARD_OK && call_follow_forks()) {
         files.rank = rank && atoi(rank) > 1; /* Rank 0 is the controller, and may read less. */
-        first_inputs_begin(is_elastic || (is_python && getenv(FIRST_VERSIONS_SETUP_VARIABLE)));
+        first_inputs_begin(has_setup && !is_wrapper);
     }
     return is_wrapper;
 }
@@ -180,6 +189,10 @@ enum first_version first_inputs_find(const char *path, bool opens, char *copy)
                                      : first_versions_compare(files.run, path, copy);
     if (version == FIRST_UNKNOWN && exists && !first && keep(path, &status, opens))
         version = first_versions_compare(files.run, path, copy);
+    if (version == FIRST_UNKNOWN && exists && opens && inputs.has_setup && !inputs.has_ended &&
+        is_users_own(path, &status))
+        table_add(time_ns(status.st_ctim) > inputs.begun_ns ? &inputs.younger : &inputs.others,
+                  path);
     struct look *look = first || version == FIRST_UNKNOWN || inputs.looks.count >= TABLE_MOST_READ
                             ? NULL
                             : table_make(&inputs.looks, path, sizeof *look);
@@ -204,29 +217,72 @@ void first_inputs_exclude(const char *path, bool may_be_folder)
 {
     char copy[PATH_MAX];
     struct stat status;
-    if (inputs.is_on && first_versions_path(copy, files.run, "tree", path) &&
-        lstat(copy, &status) == 0 && (may_be_folder || !S_ISDIR(status.st_mode)))
+    if (table_find(&inputs.others, path) ||
+        (inputs.is_on && first_versions_path(copy, files.run, "tree", path) &&
+         lstat(copy, &status) == 0 && (may_be_folder || !S_ISDIR(status.st_mode))))
         first_versions_release(files.run, path);
+}
+
+/* A data set would need too many copies, so its files share one list of checksums. */
+static void list_others(const char *list)
+{
+    struct stat status;
+    uint64_t sums[2];
+    FILE *file = inputs.others.count > 0 && path_make_parents(list) ? fopen(list, "wxe") : NULL;
+    for (const struct row *row = NULL; file && (row = table_next(&inputs.others, row));)
+        if (stat(row->path, &status) == 0 && time_ns(status.st_ctim) <= inputs.begun_ns &&
+            first_versions_privacy(&status) != PRIVATE_ON_PURPOSE &&
+            first_versions_sum(row->path, status.st_size, SAMPLED_BYTES_OF_OTHERS, job_nodes(),
+                               sums))
+            fprintf(file, "%" PRIx64 " %s%c", sums[1], row->path, '\0');
+    if (file && fclose(file) != 0)
+        files_warn(list, "%s, so a restart may read changed inputs", strerror(errno));
+}
+
+static bool find_changed_other(const char *list)
+{
+    struct stat status;
+    uint64_t sums[2];
+    char *line = NULL, *path;
+    bool is_found = false;
+    FILE *file = inputs.younger.count > 0 ? fopen(list, "re") : NULL;
+    for (size_t room = 0; file && !is_found && getdelim(&line, &room, '\0', file) > 0;) {
+        uint64_t first = strtoull(line, &path, 16);
+        is_found =
+            *path++ && table_find(&inputs.younger, path) && stat(path, &status) == 0 &&
+            first_versions_sum(path, status.st_size, SAMPLED_BYTES_OF_OTHERS, job_nodes(), sums) &&
+            sums[1] != first && !first_versions_is_live(files.run, path) &&
+            path_join(inputs.lost, path, "");
+    }
+    free(line);
+    if (file)
+        fclose(file);
+    return is_found;
 }
 
 int first_inputs_end_setup(void)
 {
-    char copy[PATH_MAX];
+    char copy[PATH_MAX], list[PATH_MAX], rank[16];
     const char *rule = getenv("ONWARD_IF_CHANGED");
+    snprintf(rank, sizeof rank, "%d", files.rank);
+    bool has_list = !inputs.has_ended && first_versions_path(list, files.run, "others/", rank);
+    if (has_list && !inputs.shows_data)
+        list_others(list);
+    bool has_changed =
+        (has_list && inputs.shows_data && find_changed_other(list)) ||
+        (*inputs.lost && first_versions_compare(files.run, inputs.lost, copy) == FIRST_LOST);
     if (inputs.is_on && !inputs.has_ended && !inputs.shows_data)
         first_versions_mark(files.run, FIRST_VERSIONS_TRAINED);
     inputs.has_ended = true;
-    if (!*inputs.lost || (rule && !strcmp(rule, "go-on")) ||
-        first_versions_compare(files.run, inputs.lost, copy) != FIRST_LOST)
+    table_clear(&inputs.younger);
+    if (!has_changed || (rule && !strcmp(rule, "go-on")))
         return ONWARD_OK;
     const char *rest = path_below(inputs.lost, files.first_directory);
-    return error_set(
-        &files.error, ONWARD_ERR_INPUT,
-        "%.300s has changed since the task began, and was too large or too private to be kept. The "
-        "saved "
-        "state is kept. Put the file back, or let `onward resume --if-changed go-on %.64s' take "
-        "the new one",
-        rest ? rest + 1 : inputs.lost, path_name(files.run));
+    return error_set(&files.error, ONWARD_ERR_INPUT,
+                     "%.300s has changed since the task began, and was too large, too private or "
+                     "one of too many to be kept. The saved state is kept. Put the file back, or "
+                     "let `onward resume --if-changed go-on %.64s' take the new one",
+                     rest ? rest + 1 : inputs.lost, path_name(files.run));
 }
 
 void onward_files_read_code(int change)

@@ -17,7 +17,7 @@
 void first_inputs_begin(bool has_setup);
 /* Does so in a program that has FIRST_VERSIONS_VARIABLE. Returns whether the programs that this one
  * executes need the library too, as those of a wrapper script do. */
-bool first_inputs_begin_alone(const char *run);
+bool first_inputs_begin_alone(const char *run, char **argv);
 
 /* These need no lock. The first is false in a thread that is suspended. */
 bool first_inputs_are_on(void);
@@ -34,7 +34,7 @@ enum first_version first_inputs_find(const char *path, bool opens, char *copy);
 /* The task is about to change the path, so that is no input. Only a rename changes all of a folder.
  */
 void first_inputs_exclude(const char *path, bool may_be_folder);
-/* Returns ONWARD_ERR_INPUT if the setup has read a changed file that was too large for a copy. */
+/* Returns ONWARD_ERR_INPUT if the setup has read a changed file that has no copy. */
 int first_inputs_end_setup(void);
 
 #endif

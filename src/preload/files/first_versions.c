@@ -175,7 +175,7 @@ static bool name_live_mark(char *mark, const char *run, const char *path)
     return first_versions_path(mark, run, "live/", hash);
 }
 
-static bool is_live(const char *run, const char *path)
+bool first_versions_is_live(const char *run, const char *path)
 {
     char above[PATH_MAX], mark[PATH_MAX];
     for (bool has_more = path_join(above, path, ""); has_more; has_more = path_go_up(above))
@@ -196,7 +196,7 @@ bool first_versions_has_copy(const char *run, const char *path)
     char copy[PATH_MAX];
     struct stat status;
     return first_versions_path(copy, run, "tree", path) && lstat(copy, &status) == 0 &&
-           S_ISREG(status.st_mode) && !is_live(run, path);
+           S_ISREG(status.st_mode) && !first_versions_is_live(run, path);
 }
 
 /* A folder that is gone comes back only as a package. A program may make any other one again. */
@@ -213,10 +213,10 @@ enum first_version first_versions_compare(const char *run, const char *path, cha
         : is_large ? !exists || equals_sum(path, &now, copy)
                    : exists && (have_same_stamp(&first, &now) || !S_ISREG(now.st_mode) ||
                                 equals_copy(run, path, now.st_size, copy, first.st_size));
-    return is_same              ? FIRST_SAME
-           : is_live(run, path) ? FIRST_UNKNOWN
-           : is_large           ? FIRST_LOST
-                                : FIRST_KEPT;
+    return is_same                             ? FIRST_SAME
+           : first_versions_is_live(run, path) ? FIRST_UNKNOWN
+           : is_large                          ? FIRST_LOST
+                                               : FIRST_KEPT;
 }
 
 struct visitor {

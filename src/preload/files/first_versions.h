@@ -5,8 +5,10 @@
  *
  * - tree/PATH: a copy with the file's time; for a large file a link with its checksum.
  * - live/HASH: a mark that the task writes that path, or is steered by it.
+ * - others/RANK: a checksum and a path for each input that exceeds the number of copies.
  * - listed/HASH: see first_listings.h.
  * - changed/PATH: a link to the copy of a changed shell script or program, for libonward-entry.
+ * - started/NAME: a link to a program that has begun, until the launcher has kept it.
  * - lib/NAME: a link to the copy of a program's library.
  * - programs: the word and the path of each program that may run from its copy.
  * - nodes: the nodes of the task's jobs, each followed by a comma.
@@ -62,6 +64,7 @@ enum first_version first_versions_compare(const char *run, const char *path, cha
 bool first_versions_has_copy(const char *run, const char *path);
 /* The path, and all below it, is read as it is from now on. */
 void first_versions_release(const char *run, const char *path);
+bool first_versions_is_live(const char *run, const char *path);
 /* Visits each path that is FIRST_KEPT. */
 void first_versions_visit_changed(const char *run, void (*visit)(void *context, const char *path),
                                   void *context);

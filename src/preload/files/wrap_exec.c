@@ -330,7 +330,7 @@ __attribute__((constructor)) static void begin_program(int argc, char **argv)
         first_inputs_begin(true);
     const char *run = getenv(FIRST_VERSIONS_VARIABLE),
                *own = getenv(FIRST_VERSIONS_PRELOAD_VARIABLE);
-    if (!address && run && own && !first_inputs_begin_alone(run))
+    if (!address && run && own && !first_inputs_begin_alone(run, argv))
         leave_preload(own);
     files_unlock();
     if (address && *address == 's' && !is_followed) {
