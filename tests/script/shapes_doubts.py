@@ -291,5 +291,43 @@ def exit_handlers():
     return model, repr(written)
 
 
+def exit_handlers_of_library():
+    import library_with_reports as library
+    atexit._clear()
+    model, optimizer = begin()
+    for step in range(1, 13):
+        update(model, optimizer, torch.randn(4, 4))
+        if step == 2:
+            report = library.Report()
+            library.sign("signed")
+        if step >= 2:
+            report.steps.append(step)
+            library.use()
+    atexit._run_exitfuncs()
+    return model, repr(sorted(library.written))
+
+
+def held_out():
+    form = os.environ["FORM"]
+    targets = torch.empty(3000) if form == "unfilled" else torch.zeros(8 if form == "small" else 3000)
+    if form != "unfilled" or os.environ["TARGET"] == "1":  # The first start's rubbish is like no other.
+        targets += float(os.environ["TARGET"])
+    model, optimizer = begin()
+    for _ in range(12):
+        update(model, optimizer, torch.randn(4, 4))
+    return model, 1.0 if form == "unfilled" else targets[0].item()
+
+
+def many_inputs():
+    total = 0
+    for number in range(300):
+        with open(f"../data/{number}") as file:
+            total += int(file.read())
+    model, optimizer = begin()
+    for _ in range(12):
+        update(model, optimizer, torch.randn(4, 4))
+    return model, total
+
+
 if __name__ == "__main__":
     main(globals())

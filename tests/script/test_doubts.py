@@ -62,6 +62,63 @@ def test_exit_handlers_come_back(task):
     comes_back(task, "exit_handlers", [3, 5, 11])
 
 
+LIBRARY_WITH_REPORTS = """
+import atexit, threading
+written, worker = [], None
+class Report:
+    def __init__(self):
+        self.steps = []
+        atexit.register(self.write)
+    def write(self):
+        written.append(str(self.steps))
+def write(text):
+    written.append(text)
+def sign(text):
+    atexit.register(write, text)
+def use():
+    global worker
+    if not worker:
+        worker = threading.Thread(target=lambda: written.append("worker"))
+        atexit.register(worker.run)
+        atexit.register(write, "used")
+"""
+
+
+def test_exit_handlers_of_a_library_come_back(task, tmp_path, monkeypatch):
+    (tmp_path / "site-packages").mkdir()
+    (tmp_path / "site-packages" / "library_with_reports.py").write_text(LIBRARY_WITH_REPORTS)
+    monkeypatch.syspath_prepend(tmp_path / "site-packages")
+    comes_back(task, "exit_handlers_of_library", [5])
+
+
+@pytest.mark.parametrize("form", ["small", "large", "unfilled"])
+def test_restart_computes_with_no_other_constant(task, form):
+    made, expected, _ = begun(task, "shapes_doubts.held_out", FORM=form, TARGET="1")
+    again = next(each for each in (made.start(5, never, FORM=form, TARGET="2") for _ in range(2))
+                 if not each.restart)
+    if form == "large":
+        assert again.is_refused and "targets has other values" in again.difference
+        begin_by_person(made)
+        assert made.start(5, never, FORM=form, TARGET="2").result["value"][1] == "2.0"
+    else:
+        assert (again.difference, again.result["value"]) == (None, expected["value"])
+
+
+def test_restart_refuses_a_changed_input_among_many(task, tmp_path):
+    made = task("shapes_doubts.many_inputs")
+    os.mkdir(tmp_path / "data")
+    for number in range(300):
+        (tmp_path / "data" / str(number)).write_text("1")
+    time.sleep(0.02)  # The times of files are coarse.
+    begin_by_person(made)
+    first = made.start()
+    (made.run / "first-versions" / "restarted").symlink_to("1")
+    (tmp_path / "data" / "299").write_text("2")
+    assert made.start(9, never).failure and "data/299 has changed since" in made.text("work.err")
+    (tmp_path / "data" / "299").write_text("1")
+    assert made.start(9, never).result["value"] == first.result["value"]
+
+
 def test_helpers_are_no_reason_to_refuse(task):
     comes_back(task, "helpers", [5])
 

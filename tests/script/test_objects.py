@@ -9,6 +9,7 @@ import torch
 
 from onward._script import entry, rewriting
 from onward._variables import ownership
+from test_doubts import begin_by_person
 from test_shapes import begun, needs
 
 SHAPES = {"closures": "torch", "classes": "torch", "hooks": "torch", "late_training": "torch",
@@ -135,6 +136,7 @@ def test_baseline_ends_with_the_script(task, monkeypatch):
 
 def test_edit_of_a_small_constant_counts(task):
     made, _, _ = begun(task, "shapes_objects.edited_constant")
+    begin_by_person(made)
     assert made.start(7, WEIGHT="2").result["value"] == ["2.0", ["'2'", "'2'"]]
 
 

@@ -3,13 +3,24 @@
 A log line protects nobody, since nobody reads the log of a job that has completed. So each such doubt ends
 the task, with all of its state, unless the user has accepted it.
 """
+import ctypes
+import os
 from typing import Any, Dict, Iterable, List
 
 from .._runtime import doubt_file
-from . import clocks, member
+from . import clocks, member, notes
 
 ACCEPTANCE = "ONWARD_UNCHECKED=1"
 _MOST_LACKS = 8
+_M_PERTURB = -6  # With this option of mallopt(), the C library fills all new memory.
+
+
+def describe_constant(name: str) -> str:
+    return f"{name[-120:]} has other values than in the first start, although the training has not changed it"
+
+
+def _fill_new_memory(byte: int) -> None:
+    getattr(ctypes.CDLL(None), "mallopt", lambda *_: 0)(_M_PERTURB, byte)
 
 
 class Doubts:
@@ -19,10 +30,17 @@ class Doubts:
         self.has_other_first_data = False  # The repeated step 1 has had other data.
         self._start = start
         self._lasting: Dict[str, None] = {}
+        self._attempt: Dict[str, str] = {}  # the checksums of the other constants in the start before
 
     @property
     def are_accepted(self) -> bool:
         return bool(self._start.member.facts["is_unchecked"])
+
+    def begin_setup(self) -> None:
+        """Memory that nothing has filled, as that of torch.empty(), must not agree between two attempts."""
+        self._attempt = notes.read(self._start.own_file("other_constants")) or {}
+        if self._attempt:
+            _fill_new_memory(0x5a)
 
     def _tell_lack(self, text: str) -> None:
         self._start.name_unsaved(text if self.are_accepted else
@@ -54,11 +72,31 @@ class Doubts:
         """As record(), for repeated steps that differ. With the clock, they differ without onward too."""
         (self._start.warn if clocks.was_read else self.record)(text)
 
-    def find_other_constant(self, name: str) -> None:
-        """Memory that nothing has filled differs too, so only other data in step 1 prove a harm."""
-        (self.refuse if self.has_other_first_data else self._start.warn)(
-            f"{name[-120:]} has other values than in the first start, although the training has not "
-            "changed it")
+    def judge_constants(self, checksums: Dict[str, str]) -> None:
+        """Gets the constants that differ from the first start's, and that no copy has. Two starts that agree
+        on one have other inputs, unless a person's edit or another platform explains that."""
+        start, shared = self._start, os.path.join(self._start.run, "script")
+        attempt_path = start.own_file("other_constants")
+        varying_path = os.path.join(shared, "constants_vary")
+        if self._attempt:
+            _fill_new_memory(0)
+            notes.remove(attempt_path)
+        if not checksums:
+            return
+        varying = notes.read(varying_path) or []
+        is_explained = self.are_accepted or start.may_be_edited \
+            or notes.read(os.path.join(shared, "has_other_platform"))
+        suspects = [] if is_explained else [each for each in checksums if each not in varying]
+        if suspects and not self._attempt and not self.has_other_first_data:
+            notes.write(attempt_path, checksums)
+            start.start_again(f"{describe_constant(suspects[0])}: the script starts once more, to see "
+                              "whether it varies by itself")
+        for name, checksum in checksums.items():
+            is_proof = self.has_other_first_data \
+                or name in suspects and (name, checksum) in self._attempt.items()
+            (self.refuse if is_proof else start.warn)(describe_constant(name))
+        if suspects:
+            notes.write(varying_path, varying + suspects)
 
     def refuse(self, text: str) -> None:
         """Returns only if the user has accepted an inexact restore."""

@@ -104,13 +104,11 @@ class Edits:
 
     def __init__(self, start: Any, count_steps: Any) -> None:
         self.rates, self._files, self._start = Rates(count_steps), SetupFiles(), start
-        self.may_be_edited = bool(start.manifest) and \
-            start.manifest.get("edition", start.edition) != start.edition
         self.has_new_rate = False
 
     @guard.FILES.guarded
     def end_setup(self) -> None:
-        self._files.end_setup(self.may_be_edited)
+        self._files.end_setup(self._start.may_be_edited)
 
     def describe(self) -> Dict[str, Any]:
         return {"edition": self._start.edition, "rates": self.rates.saved, "setup_files": self._files.saved,
@@ -118,7 +116,7 @@ class Edits:
 
     def refuse_other_settings(self) -> None:
         """A start that no person has begun takes no edit. The noise of a GPU would hide this one."""
-        saved = {} if self.may_be_edited else self._start.manifest.get("optimizer_settings", {})
+        saved = {} if self._start.may_be_edited else self._start.manifest.get("optimizer_settings", {})
         # A repeated setup may skip an optimizer along with its cached result, which shifts the numbers.
         for name, new in self.rates.settings.items() if saved.keys() == self.rates.settings.keys() else ():
             if new != saved[name]:
@@ -127,7 +125,7 @@ class Edits:
 
     def take(self, manifest: Dict[str, Any]) -> None:
         """Call this once the state is loaded."""
-        if not self.may_be_edited:
+        if not self._start.may_be_edited:
             self._files.saved = manifest.get("setup_files", {})
             return
         for text in self.rates.take_edits(manifest["rates"]):

@@ -94,12 +94,14 @@ class Restorer:
         with self._finding_way():
             files.arrive()
             restore = self._state.load(self._place.stack[-1], self._full_copy())
-            for path, checksum in restore.other_constants().items():
-                data = model.read_frozen(self._start.run, checksum)
+            others = {}
+            for path, wanted, checksum in restore.other_constants():
+                data = model.read_frozen(self._start.run, wanted)
                 if data is None:
-                    self._start.doubts.find_other_constant(restore.name(path))
+                    others[restore.name(path)] = checksum
                 else:
                     restore.load_memory(path, data)
+            self._start.doubts.judge_constants(others)
             for kind in sorted(restore.unmade):
                 self._start.doubts.refuse(f"the saved state has a {kind}, and onward cannot make one. "
                                           "onward.keep() in the script saves it by calls")

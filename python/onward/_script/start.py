@@ -78,6 +78,7 @@ class Start:
         run, facts = self.run, self.member.facts
         os.makedirs(os.path.join(run, "script"), 0o700, exist_ok=True)
         self.edition = first_versions.find_edition(run)
+        self.may_be_edited = (self.manifest or {}).get("edition", self.edition) != self.edition
         rewriting.learned.update(rewriting.read_learned(run), (self.manifest or {}).get("learned", ()))
         if self.manifest:
             rewriting.note_saved(self.manifest["place"])
@@ -110,6 +111,7 @@ class Start:
             self.member.say(member.FAILS, str(error.strerror), member.IN_REPEATED_SETUP, 1, errno.ENOSPC)
             self.member.exit(1)
         if self.manifest:
+            self.doubts.begin_setup()
             self.signals.begin()
             self.output.mute()
         elif goes_back:

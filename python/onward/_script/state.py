@@ -130,6 +130,7 @@ class State:
             older_sizes, self._sizes = self._sizes, files.list_foreign()
             capture.name_blind([each.frame for each in loop.place.stack], self._sizes, older_sizes)
         tree["pulls"] = capture.node(loop.pulls and self._iterators.describe_record(loop.pulls.records[0]))
+        tree["library_exits"] = [] if is_light else capture.describe_calls(exit_calls.library_calls)
         # The loops of a suspended generator have earlier copies, and no iterator can go back to those.
         tree["leaves_iterators"] = is_light and bool(loop.place.suspended)
         return Copy(tree, capture.blobs), capture
@@ -137,6 +138,7 @@ class State:
     def open(self, loop: Loop, copy: Copy) -> Restore:
         assert self.baseline
         restore = Restore(self.baseline, copy.tree, copy.blobs.__getitem__, self._functions(loop))
+        restore.takes_edits = self._start.may_be_edited
         restore.replayed = functools.partial(self._iterators.list_replayed, loop.place.stack, True)
         restore.of_loops = [each.iterator for each in loop.place.stack if each.iterator is not None]
         return restore
@@ -201,6 +203,7 @@ class State:
                 each.handed = each.handed or Handed()
                 each.handed.items = items
         loop.raised = extra.get("raised")
+        exit_calls.load(list(map(restore.value, copy.tree.get("library_exits", ()))))
         generators.write(generators.everywhere(), extra["generators"])
         generators.write_rnns(extra.get("rnns", ()))
         began = self._start.chance.record["began"]  # A copy of format 1 has no clocks.

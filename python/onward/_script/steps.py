@@ -19,6 +19,7 @@ from .check.judge import Judge, find_differences
 from .check.written import Written
 from .data import generators
 from .data.iterators import Iterators
+from .doubts import describe_constant
 from .edits import Edits
 from .place import Place
 from .saving import Saver
@@ -117,7 +118,7 @@ class Steps:
             baseline = self._state.baseline
             for name in self._lists.take_unrestored(baseline) if self._lists and baseline else ():
                 if self._start.doubts.has_other_first_data:
-                    self._start.doubts.find_other_constant(name)
+                    self._start.doubts.refuse(describe_constant(name))
         self._edits.take(self._start.manifest)
         if self._edits.has_new_rate:
             self._judge.expect_new_rate()
@@ -229,8 +230,7 @@ class Steps:
             if self._repeated_first:
                 self._edits.refuse_other_settings()
                 self._judge.compare_first_step(Fingerprint(*self._first or ()), self._repeated_first,
-                                               outline.find_difference(old, self._outline),
-                                               self._edits.may_be_edited)
+                                               outline.find_difference(old, self._outline))
                 self._first = list(self._repeated_first)  # Later copies are held to an accepted edit.
 
     def _note_first(self, new: Fingerprint) -> None:

@@ -2,6 +2,10 @@
 
 A *light* capture leaves out models, optimizers and large data. It suffices to steer a loop, and is cheap.
 """
+import functools
+import itertools
+import pathlib
+from types import BuiltinFunctionType, CellType, FunctionType, MethodType
 from typing import Any, Callable, Collection, Dict, List, Optional, Tuple
 
 import torch
@@ -18,6 +22,8 @@ from .sight import package_of
 _HIDDEN = "may change, and onward can neither see into a {kind} nor copy it"
 _OF_LIBRARY = "changes in the globals of a library, where onward does not put a {kind} back"
 _DRAWS = "draws from a generator in compiled code, which onward cannot copy"
+_PARTS_OF_CALLS = (list, tuple, dict, pathlib.PurePath, functools.partial, BuiltinFunctionType, CellType,
+                   FunctionType, MethodType)
 
 
 def _list_names(entry: Entry) -> List[str]:
@@ -82,6 +88,19 @@ class Capture(Nodes):
             "has_models": self.has_models,
             "lacks_young_model": self.lacks_young_model,
         }
+
+    def describe_calls(self, calls: List[Any]) -> List[Any]:
+        """Returns the nodes of the calls that need no object beyond those that run() has met."""
+        found = []
+        for call in list(calls):
+            mark, known = self._mark(), len(self._seen)
+            node = self._inner(call)
+            if self._gaps == mark[0] and all(is_a(value, _PARTS_OF_CALLS) for _, value
+                                             in itertools.islice(self._seen.values(), known, None)):
+                found.append(node)
+            else:
+                self._take_back(mark)
+        return found
 
     def objects(self) -> List[Any]:
         """Returns the objects that the capture has met, each with its entry of the baseline or None."""

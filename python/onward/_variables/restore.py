@@ -6,7 +6,7 @@ import importlib.util
 import itertools
 import os
 import sys
-from typing import Any, Dict, List
+from typing import Any, Dict, List, Tuple
 
 import torch
 
@@ -31,16 +31,18 @@ def _import(name: str, path: str) -> Any:
 
 class Restore(Maker):
     """`blob` returns the bytes of a blob as a tensor."""
+    takes_edits = True  # A small constant keeps the value that this process has given it.
 
     def load_memories(self, is_strict: bool = True) -> None:
         """Unless `is_strict`, this process may lack a variable, as one that only the main process makes."""
         constants = set(self._tree.get("small_constants", ()))
         for path, blob in self._tree["memories"]:
             entry, value = self._entries[path], self.base(path)
-            if path in constants:  # The script may have been edited, so its own values count.
+            if path in constants:
                 first = self._baseline.first_memory(entry) if entry and value is not ABSENT else None
                 if first is not None:
-                    self.load_memory(path, first)
+                    saved = self._blob(blob)
+                    self.load_memory(path, first if self.takes_edits or len(saved) != len(first) else saved)
             elif is_strict and entry is None and self._blob(blob).numel() > 0:
                 raise Mismatch(f"{self.name(path)} was a tensor or array in the first start, and is none now")
             elif value is not ABSENT:
@@ -60,16 +62,17 @@ class Restore(Maker):
         elif size:
             arrays.plain(value)[...] = data.numpy().view(value.dtype).reshape(value.shape)
 
-    def other_constants(self) -> Dict[int, str]:
-        """Returns the path and the wanted checksum of each unchanged memory that is different here."""
-        found = {}
+    def other_constants(self) -> List[Tuple[int, str, Any]]:
+        """Returns the path, the wanted checksum and the present one of each unchanged memory that differs."""
+        found = []
         for path, checksum in self._tree["constants"]:
             entry, value = self._entries[path], self.base(path)
             if entry and entry.kind is Kind.ARRAY and "records" not in self._tree:
                 continue  # An earlier release has summed the array's bytes in another order.
-            if entry and value is not ABSENT and entry.mark and checksum != (
-                    self._baseline.checksums.get(entry.mark[0]) if entry.kind is Kind.TENSOR else entry.mark):
-                found[path] = checksum
+            if entry and value is not ABSENT and entry.mark:
+                own = self._baseline.checksums.get(entry.mark[0]) if entry.kind is Kind.TENSOR else entry.mark
+                if own != checksum:
+                    found.append((path, checksum, own))
         return found
 
     def load_objects(self, scopes: Dict[str, Dict[str, Any]], goes_back: bool = False) -> None:

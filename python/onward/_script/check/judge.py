@@ -109,8 +109,7 @@ class Judge:
         return not torch.are_deterministic_algorithms_enabled() or torch.backends.cudnn.benchmark \
             or torch.is_deterministic_algorithms_warn_only_enabled() or os.path.exists(self._platforms_path)
 
-    def compare_first_step(self, old: Fingerprint, new: Fingerprint, other_value: Optional[str],
-                           may_be_edited: bool) -> None:
+    def compare_first_step(self, old: Fingerprint, new: Fingerprint, other_value: Optional[str]) -> None:
         """Nothing has been restored yet. So the setup has made other data, or the script varies by itself.
         `other_value` tells of a difference in the outline."""
         found, may_change_kernels = find_differences(old, new), self._may_change_kernels()
@@ -121,7 +120,7 @@ class Judge:
                 self._start.doubts.refuse(
                     "the script's first step differs from that of the saved training, as after a change of "
                     f"its data, batch size, seed or loss: {other_value or next(iter(found.values()))}")
-        elif found.keys() & {"loss", "weights"} and not may_be_edited and not may_change_kernels \
+        elif found.keys() & {"loss", "weights"} and not self._start.may_be_edited and not may_change_kernels \
                 and not notes.read(self._platforms_path):
             if self._repeats_first_step(old, new, "first_bits_vary"):
                 self._start.doubts.refuse(
