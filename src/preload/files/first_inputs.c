@@ -190,7 +190,7 @@ enum first_version first_inputs_find(const char *path, bool opens, char *copy)
     if (version == FIRST_UNKNOWN && exists && !first && keep(path, &status, opens))
         version = first_versions_compare(files.run, path, copy);
     if (version == FIRST_UNKNOWN && exists && opens && inputs.has_setup && !inputs.has_ended &&
-        is_users_own(path, &status))
+        is_users_own(path, &status) && first_versions_privacy(&status) != PRIVATE_ON_PURPOSE)
         table_add(time_ns(status.st_ctim) > inputs.begun_ns ? &inputs.younger : &inputs.others,
                   path);
     struct look *look = first || version == FIRST_UNKNOWN || inputs.looks.count >= TABLE_MOST_READ
@@ -231,7 +231,6 @@ static void list_others(const char *list)
     FILE *file = inputs.others.count > 0 && path_make_parents(list) ? fopen(list, "wxe") : NULL;
     for (const struct row *row = NULL; file && (row = table_next(&inputs.others, row));)
         if (stat(row->path, &status) == 0 && time_ns(status.st_ctim) <= inputs.begun_ns &&
-            first_versions_privacy(&status) != PRIVATE_ON_PURPOSE &&
             first_versions_sum(row->path, status.st_size, SAMPLED_BYTES_OF_OTHERS, job_nodes(),
                                sums))
             fprintf(file, "%" PRIx64 " %s%c", sums[1], row->path, '\0');
