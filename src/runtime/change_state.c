@@ -169,7 +169,9 @@ static int bring_copies(struct onward *ow, struct pass *pass)
                                .size = pass->opening.size};
     if (!ow->dedicated)
         expose(ow, &pass->opening);
-    int code = ow->dedicated ? ONWARD_OK : own_state_is_used(ow) ? copies_bring_own(ow, &plan) : copies_bring(ow, &plan);
+    int code = ow->dedicated           ? ONWARD_OK
+               : own_state_is_used(ow) ? copies_bring_own(ow, &plan)
+                                       : copies_bring(ow, &plan);
     transport_await_transfers(ow->transport);
     if (ow->dedicated || code == ONWARD_ERR_LOST)
         return code;

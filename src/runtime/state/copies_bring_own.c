@@ -8,7 +8,8 @@
  *     each tells the other whether it is ready
  *     sends from the mapping          receives into that memory
  *
- * All parts of a host take each stage together, in several threads or in messages that are under way at once. */
+ * All parts of a host take each stage together, in several threads or in messages that are under
+ * way at once. */
 #include "runtime/state/copies.h"
 
 #include <errno.h>
@@ -55,12 +56,17 @@ static void list_passages(struct passages *all, const struct copies_plan *plan)
         int holder = plan->holders[shard];
         if (!part && holder != plan->rank)
             continue;
-        int worker = (int)(seats_of_rank(plan->seats, served_worker(&all->ow->served, shard)) - plan->seats->list);
+        int worker = (int)(seats_of_rank(plan->seats, served_worker(&all->ow->served, shard)) -
+                           plan->seats->list);
         bool is_near = copies_plan_shares_host(plan, holder, worker);
         if (!part && is_near)
             continue;
         struct passage *passage = &all->list[all->count++];
-        *passage = (struct passage){.id = plan->state, .peer = is_near ? NO_PEER : part ? holder : worker, .part = part};
+        *passage = (struct passage){.id = plan->state,
+                                    .peer = is_near ? NO_PEER
+                                            : part  ? holder
+                                                    : worker,
+                                    .part = part};
         passage->id.shard = shard;
     }
 }
@@ -73,13 +79,17 @@ static int measure(struct onward *ow, struct passage *passage)
     if (receives(passage) || passage->source)
         return ONWARD_OK;
     int code = copy_open(&place, &passage->id, 1, &passage->source, &passage->error);
-    return code == ONWARD_OK ? copy_measure(passage->source, ow->arrays, &passage->length, &passage->error) : code;
+    return code == ONWARD_OK
+               ? copy_measure(passage->source, ow->arrays, &passage->length, &passage->error)
+               : code;
 }
 
-static int read_beginning(const struct onward *ow, struct passage *passage, uint64_t bytes, void *data)
+static int read_beginning(const struct onward *ow, struct passage *passage, uint64_t bytes,
+                          void *data)
 {
     struct checkpoint_array array = ow->arrays[0];
-    const struct onward_slab whole = slab_whole(1, &passage->length), wanted = slab_rows(1, &passage->length, 0, bytes);
+    const struct onward_slab whole = slab_whole(1, &passage->length),
+                             wanted = slab_rows(1, &passage->length, 0, bytes);
     uint64_t got = 0;
     array.dims[0] = passage->length;
     return copy_read(passage->source, &array, 0, &whole, &wanted, data, &got, &passage->error);
@@ -90,15 +100,19 @@ static int prepare_sending(const struct onward *ow, struct passage *passage, uin
 {
     int fd = -1;
     bool is_whole = bytes == passage->length;
-    int code = is_whole ? copy_locate(passage->source, ow->arrays, bytes, &fd, &passage->offset, &passage->error) : ONWARD_OK;
+    int code = is_whole ? copy_locate(passage->source, ow->arrays, bytes, &fd, &passage->offset,
+                                      &passage->error)
+                        : ONWARD_OK;
     if (code != ONWARD_OK)
         return code;
     if (!passage->mapping) {
         passage->mapped_bytes = passage->offset + bytes;
         char *mapping = is_whole ? mmap(NULL, passage->mapped_bytes, PROT_READ, MAP_SHARED, fd, 0)
-                                 : mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+                                 : mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+                                        MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
         if (mapping == MAP_FAILED)
-            return error_set_errno(&passage->error, ONWARD_ERR_MEMORY, errno, "the copy of rank %u", passage->id.shard);
+            return error_set_errno(&passage->error, ONWARD_ERR_MEMORY, errno, "the copy of rank %u",
+                                   passage->id.shard);
         passage->mapping = mapping;
     }
     return is_whole ? ONWARD_OK : read_beginning(ow, passage, bytes, passage->mapping);
@@ -110,8 +124,10 @@ static bool map_near(const struct onward *ow, struct passage *passage)
     struct error error;
     int fd = -1;
     uint64_t offset = 0;
-    return copy_locate(passage->source, ow->arrays, passage->length, &fd, &offset, &error) == ONWARD_OK &&
-           offset % sizeof(uint64_t) == 0 && own_state_map(passage->part, fd, offset, passage->length, &error) == ONWARD_OK;
+    return copy_locate(passage->source, ow->arrays, passage->length, &fd, &offset, &error) ==
+               ONWARD_OK &&
+           offset % sizeof(uint64_t) == 0 &&
+           own_state_map(passage->part, fd, offset, passage->length, &error) == ONWARD_OK;
 }
 
 static int prepare(struct onward *ow, struct passage *passage)
@@ -121,11 +137,14 @@ static int prepare(struct onward *ow, struct passage *passage)
         return ONWARD_OK;
     if (!passage->part)
         return prepare_sending(ow, passage, bytes);
-    if (!receives(passage) && own_state_loan(ow) && bytes == passage->length && map_near(ow, passage))
+    if (!receives(passage) && own_state_loan(ow) && bytes == passage->length &&
+        map_near(ow, passage))
         return ONWARD_OK;
     if (own_state_expect(ow, passage->part, bytes, &passage->error) != ONWARD_OK)
-        return passage->error.code = ONWARD_ERR_INPUT; /* A further pass would lack the memory too. */
-    return receives(passage) ? ONWARD_OK : read_beginning(ow, passage, bytes, passage->part->incoming);
+        return passage->error.code =
+                   ONWARD_ERR_INPUT; /* A further pass would lack the memory too. */
+    return receives(passage) ? ONWARD_OK
+                             : read_beginning(ow, passage, bytes, passage->part->incoming);
 }
 
 /* One bad copy must not keep the others from their stage, since their peers wait. */
@@ -167,24 +186,28 @@ static bool pause_briefly(void *context, uint32_t turn)
     return true;
 }
 
-enum message { LENGTH, READINESS, BYTES };
+enum content { LENGTH, READINESS, BYTES };
 
-static bool exchange(struct passages *all, enum message message)
+static bool exchange(struct passages *all, enum content content)
 {
-    const struct team members = {transport_candidate_members(all->ow->transport), pause_briefly, NULL};
+    const struct team members = {transport_candidate_members(all->ow->transport), pause_briefly,
+                                 NULL};
     struct team_transfer *next = all->transfers;
     for (struct passage *each = all->list; each < all->list + all->count; each++) {
         bool sends = !each->part;
         if (each->peer == NO_PEER)
             continue;
-        if (message == LENGTH) {
+        if (content == LENGTH) {
             *next++ = (struct team_transfer){each->peer, sends, &each->length, sizeof each->length};
-        } else if (message == READINESS) {
-            *next++ = (struct team_transfer){each->peer, true, &each->is_ready, sizeof each->is_ready};
-            *next++ = (struct team_transfer){each->peer, false, &each->is_peer_ready, sizeof each->is_peer_ready};
+        } else if (content == READINESS) {
+            *next++ =
+                (struct team_transfer){each->peer, true, &each->is_ready, sizeof each->is_ready};
+            *next++ = (struct team_transfer){each->peer, false, &each->is_peer_ready,
+                                             sizeof each->is_peer_ready};
         } else if (each->is_ready && each->is_peer_ready) {
-            *next++ = (struct team_transfer){each->peer, sends, sends ? each->mapping + each->offset : each->part->incoming,
-                                             own_state_round_bytes(all->ow, each->length)};
+            *next++ = (struct team_transfer){
+                each->peer, sends, sends ? each->mapping + each->offset : each->part->incoming,
+                own_state_round_bytes(all->ow, each->length)};
         }
     }
     return team_exchange(&members, all->transfers, (size_t)(next - all->transfers));
@@ -203,12 +226,17 @@ static bool bring_all(struct passages *all)
 int copies_bring_own(struct onward *ow, const struct copies_plan *plan)
 {
     struct copies_faults faults = {0};
-    uint32_t ranks = served_total(&ow->served, plan->size), most = plan->lineup_rank >= 0 ? own_state_shard_count(ow) : 0;
+    uint32_t ranks = served_total(&ow->served, plan->size),
+             most = plan->lineup_rank >= 0 ? own_state_shard_count(ow) : 0;
     if (plan->state.shard_count != ranks) /* All members find this, so none waits. */
-        return error_set(&ow->error, ONWARD_ERR_INPUT, "the local copies are of %u ranks, expected %u", plan->state.shard_count, ranks);
+        return error_set(&ow->error, ONWARD_ERR_INPUT,
+                         "the local copies are of %u ranks, expected %u", plan->state.shard_count,
+                         ranks);
     for (uint32_t shard = 0; shard < ranks; shard++)
         most += plan->holders[shard] == plan->rank;
-    struct passages all = {.ow = ow, .list = calloc(most + 1, sizeof *all.list), .transfers = calloc(2 * most + 1, sizeof *all.transfers)};
+    struct passages all = {.ow = ow,
+                           .list = calloc(most + 1, sizeof *all.list),
+                           .transfers = calloc(2 * most + 1, sizeof *all.transfers)};
     if (all.list && all.transfers)
         list_passages(&all, plan);
     bool is_done = all.list && all.transfers && bring_all(&all);

@@ -6,8 +6,8 @@
 const char copies_faults_advice[] = "the copies stay: resume with the program and the arguments of "
                                     "before, or with another --local-dir";
 
-/* A missing copy ranks lowest, because the member that removed it reports the cause. A mismatch with
- * the program ranks highest, because it ends the task. */
+/* A missing copy ranks lowest, because the member that removed it reports the cause. A mismatch
+ * with the program ranks highest, because it ends the task. */
 static int weight(int code)
 {
     return code == ONWARD_OK              ? 0
@@ -37,7 +37,9 @@ int copies_faults_report(const struct copies_faults *faults, struct onward *ow)
     if (first->code == ONWARD_ERR_INPUT)
         return error_set(&ow->error, first->code, "%.500s; %s", first->text, copies_faults_advice);
     if (faults->count > 1)
-        return error_set(&ow->error, first->code, "%u local copies cannot be used, the first: %.400s",
-                         faults->count, first->text);
-    return first->code == ONWARD_OK ? ONWARD_OK : error_set(&ow->error, first->code, "%s", first->text);
+        return error_set(&ow->error, first->code,
+                         "%u local copies cannot be used, the first: %.400s", faults->count,
+                         first->text);
+    return first->code == ONWARD_OK ? ONWARD_OK
+                                    : error_set(&ow->error, first->code, "%s", first->text);
 }

@@ -359,7 +359,7 @@ void own_state_end_first_round(struct onward *ow, const struct own_lineup *lineu
 uint64_t own_state_round_bytes(const struct onward *ow, uint64_t length)
 {
     return ow->state->own.is_in_first_round && length > FIRST_ROUND_BYTES ? FIRST_ROUND_BYTES
-                                                                             : length;
+                                                                          : length;
 }
 
 struct own_part *own_state_find(const struct onward *ow, uint32_t rank)
