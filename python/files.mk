@@ -265,6 +265,7 @@ python_files = \
 	python/onward/trainers/proofs.py \
 	python/onward/trainers/session.py \
 	python/onward/trainers/sharding.py \
+	python/onward/trainers/shared_ranks.py \
 	python/onward/trainers/trackers.py \
 	python/onward/trainers/variables.py \
 	python/onward/trainers/wrapper.py \

@@ -89,3 +89,27 @@ def test_probes_stay_on_their_rails_and_reach_the_same_hosts(seed):
     assert all(len({rank for pair in wave for rank in pair}) == 2 * len(wave) for wave in waves)
     assert {(hosts[a], hosts[b]) for wave in waves for a, b in wave} \
         == {(hosts[a], hosts[b]) for wave in plan_waves(plan, hosts, [0] * len(hosts)) for a, b in wave}
+
+
+@pytest.mark.parametrize("batches", [2, 3, 6, 32])
+def test_shared_ranks_keep_their_order_and_their_bound(batches):
+    from onward._values.cutting import span
+    from onward.trainers.shared_ranks import plan
+    for ranks, workers in (64, 63), *((ranks, less) for ranks in (3, 4, 8, 13) for less in range(2, ranks)):
+        shares = [range(ranks)[span(ranks, worker, workers)] for worker in range(workers)]
+        slacks = range(1, batches) if ranks % workers else ()
+        plans = [(slack, plan(shares, batches, slack, ranks)) for slack in slacks]
+        for slack, turns in (each for each in plans if each[1]):
+            done, holders, length = [0] * ranks, {}, 0
+            for stints in turns:
+                loads = [0] * workers
+                for worker, rank, end, heir in stints:
+                    assert holders.get(rank, worker) == worker and done[rank] < end < batches
+                    loads[worker] += end - done[rank]
+                    done[rank], holders[rank] = end, heir
+                length += max(loads)
+            assert all(rank in shares[worker] for rank, worker in holders.items())
+            length += max(sum(batches - done[rank] for rank in share) for share in shares)
+            assert length <= ranks // workers * batches + slack
+        if ranks % workers == 1:  # One worker is lost.
+            assert next(slack for slack, turns in plans if turns) == -(-batches // workers)

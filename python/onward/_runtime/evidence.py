@@ -10,9 +10,9 @@ import struct
 import zlib
 from typing import Any, Callable, Dict, Optional, Set, Tuple, Union
 
-from . import channel, local_rank
+from . import channel, first_versions, local_rank
 
-_MOST_TOLERATED = 3
+_MOST_TOLERATED, _MOST_DISMISSALS = 3, 2
 _ANSWER_S, SAVER_S = 2, 900  # in which the launcher has answered, and a worker has written the whole state
 
 
@@ -79,6 +79,27 @@ def is_recorded(directory: str, failure: str) -> bool:
     """Whether any worker has called has_failed_alike() with this failure."""
     try:
         return channel.put(directory, _name(failure, 0), None) is not None
+    except OSError:
+        return False
+
+
+def _name_dismissal(directory: str, number: int) -> str:
+    """A person's start may have fixed the program, and counts anew."""
+    return f"dismissed.{first_versions.find_edition(directory)}.{number}"
+
+
+def note_dismissal(directory: str) -> None:
+    """A newcomer has failed its proof."""
+    for number in range(_MOST_DISMISSALS):
+        with contextlib.suppress(OSError):
+            return claim(directory, _name_dismissal(directory, number), {})
+
+
+def bars_successors(directory: str) -> bool:
+    """One dismissal may be due to a faulty processor. Further ones show that the setup is the cause."""
+    try:
+        name = _name_dismissal(directory, _MOST_DISMISSALS - 1)
+        return channel.put(directory, f"evidence/{name}", None) is not None
     except OSError:
         return False
 

@@ -2,7 +2,7 @@
 
 In a *pass* each part is computed once. A *shifted* pass computes part p + shift in the place of part p, so on
 another worker. A shifted pass adds in another order, so its total is dropped.
-The last pass of a split() is never shifted.
+The last pass of a split() is never shifted. A newcomer's first split() has such passes, too: its *proof*.
 
 Bits prove a fault only where kernels repeat. A kernel may add in varying order, and a process may choose its
 kernels by timing them. Only a gradient's norm can then outvote a worker.
@@ -13,7 +13,7 @@ import os
 import socket
 import sys
 import zlib
-from typing import Any, Generator, List, Optional, Sequence, Tuple
+from typing import Any, Generator, List, Optional, Sequence, Set, Tuple
 
 from .._runtime import evidence, injected
 from .._runtime.doubts import Doubts
@@ -27,6 +27,7 @@ Results = List[vote.Result]
 Plan = Generator[int, Results, None]  # yields the shift of each pass, and gets its results
 # What a worker knows. A newcomer knows none of it.
 _HAS_COPY, _IS_RANDOM, _WAS_NOT_FINITE, _HAS_KEPT_UP, _TUNES, _VARIES = 1, 2, 4, 8, 16, 32
+_IS_NEW = 64  # The worker has got its state from the others, and has yet to prove itself.
 _UPDATES = 4
 
 
@@ -67,7 +68,6 @@ class Audit:
         # A single worker does the same, since checkpoints count the rounds and must not depend on the lineup.
         self.compares = self._steps.rollback.is_audit_due()
         self._steps.rollback.is_unchecked = not self.compares
-        self._knowledge |= _TUNES * (self.compares and _may_tune_kernels())
         self._splits += 1
         self._plan = self._make_plan()
         self.shift = next(self._plan)
@@ -75,8 +75,10 @@ class Audit:
     def testify(self, summand: Summand, has_weight: bool) -> Tuple[Any, ...]:
         """Describes the part that has just run, for its note."""
         knowledge = self._knowledge | _HAS_COPY * self._steps.rollback.has_copy()
+        knowledge |= _IS_NEW * self._steps.is_new
         if not self.compares:
             return knowledge, self._host, self._worker
+        knowledge |= _TUNES * _may_tune_kernels()
         checksum, norm = summand.fingerprint() if has_weight else (0, 0.0)
         if injected.WRONG in injected.received:  # A rehearsal must not spoil the model.
             checksum, norm = checksum + 1, norm * 2
@@ -116,14 +118,51 @@ class Audit:
         return any(each.testimony[0] & fact and each.testimony[2] not in without for each in self._told)
 
     def _make_plan(self) -> Plan:
-        results = (yield from self._compare()) if self.compares else (yield 0)
+        is_due = self.compares
+        shift = (self._member.parts // 2 | 1) * is_due  # FSDP2 deals in turns, so the shift is odd.
+        results = yield shift
+        new = {each.testimony[2] for each in self._told if each.testimony[0] & _IS_NEW}
+        if new and any(each.worker not in new for each in results):
+            results = yield from self._prove(new)
+            results = (yield shift) if is_due else results
+        else:  # Newcomers without any older worker have nobody to compare with.
+            self._steps.is_new = False
+        results = (yield from self._compare(results)) if is_due else results
         self.compares = False
         if self._runtime.is_launched:
             yield from self._check_finite(results)
 
-    def _compare(self) -> Generator[int, Results, Results]:
+    def _prove(self, new: Set[int]) -> Generator[int, Results, Results]:
+        """Each worker computes a part of its neighbour. Newcomers whose setup gives other numbers end here."""
+        def find_disputed(passes: vote.Passes) -> Set[int]:
+            do_bits_count = not self._is_known(_TUNES | _VARIES)
+            return {*vote.disputed_parts(passes, by_norms=True), *vote.disputed_parts(passes) * do_bits_count}
+
+        def find_newcomers(parts: Set[int]) -> Set[int]:
+            return new & {each[part].worker for each in passes for part in parts}
+
+        self.compares, passes = True, []
+        passes += [(yield 1), (yield 0)]
+        if find_newcomers(find_disputed(passes)):
+            passes += [(yield 1), (yield 0)]
+            if not find_disputed(passes[::2]) and not find_disputed(passes[1::2]):
+                if self._worker in new:
+                    evidence.note_dismissal(self._runtime.directory)
+                    self._runtime.retire(
+                        "it computes other numbers than the workers that it has joined; expected a setup "
+                        "that is the same in each process, without clock, host or unseeded generator")
+                return (yield 0)
+            if [each.worker for each in passes[1]] != [each.worker for each in passes[3]]:
+                return (yield from self._prove(new))  # Another lineup has computed the repetition.
+            if self._runtime.role.rank == 0:
+                self._doubts.warn("a new worker cannot be checked, since the program does not repeat its bits")
+        moved = {part for part, (one, other) in enumerate(zip(*passes[:2])) if one.worker != other.worker}
+        self._steps.is_new &= self._worker not in find_newcomers(moved)
+        return passes[-1]
+
+    def _compare(self, shifted: Results) -> Generator[int, Results, Results]:
         parts = range(self._member.parts)
-        passes = [(yield len(parts) // 2 | 1), (yield 0)]  # FSDP2 deals in turns, so the shift is odd.
+        passes = [shifted, (yield 0)]
         has_moved = any(one.worker != other.worker for one, other in zip(*passes))
         is_alone, by_norms = len({each.worker for each in passes[1]}) == 1, self._is_known(_VARIES)
         if (has_moved or is_alone) and not vote.disputed_parts(passes, by_norms):

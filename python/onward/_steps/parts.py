@@ -1,4 +1,6 @@
 """task.split(): computes the parts of a batch until their sum is known, whatever workers are lost."""
+import contextlib
+import functools
 import math
 import time
 from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Tuple, Union
@@ -125,8 +127,12 @@ class Parts:
         return source.checksum(), digests.digest(summand.weights(step == 0)), digests.digest(data)
 
     def split(self, batch: Any, weight: Weight, like: Any = None,
-              accepts: Callable[[List[Any]], bool] = lambda _collected: True) -> Iterator[Any]:
-        """See Task.split(). All parts are computed again until accepts(collected) is true."""
+              accepts: Callable[[List[Any]], bool] = lambda _collected: True,
+              prepare: Optional[Callable[[Callable[[int], Any]], None]] = None) -> Iterator[Any]:
+        """See Task.split(). All parts are computed again until accepts(collected) is true.
+
+        prepare(playing) may have rounds, and may compute the beginning of a part within playing(part).
+        """
         steps, count = self._steps, cutting.count_items(batch)
         if steps.source is None:
             raise RuntimeError("task.split() was called outside of a step; expected it in task.steps()")
@@ -148,10 +154,14 @@ class Parts:
         self._stage.begin(model, len(call.checks) > 1, None if steps.has_trainer else generators)
         summand.begin()
         self._audit.begin()
-        summand.is_audited = self._audit.compares
         is_shared = not isinstance(batch, cutting.Batch)
         try:
+            if prepare:
+                steps.open_call = ""
+                prepare(functools.partial(self._playing_ahead, call))
+                steps.begin_round("split")
             while True:
+                summand.is_audited = self._audit.compares
                 if self._audit.shift and not is_shared:
                     steps.open_call, is_shared = "", True
                     batch.share()
@@ -173,6 +183,25 @@ class Parts:
         steps.splits += 1
         steps.forget_start()
         self._take_total(total, told, summand, weight == "sum")
+
+    def _plant(self, call: _Call, part: int) -> None:
+        seed = seeds.mix(self._steps.position.seed or 0, self._member.step, self._steps.splits, part)
+        seeds.plant(seed, call.generators)
+
+    @contextlib.contextmanager
+    def _playing_ahead(self, call: _Call, part: int) -> Iterator[List[str]]:
+        """Leaves the model as it was. Afterwards the list names what a later batch of the part could see."""
+        effects: List[str] = []
+        self._plant(call, part)
+        self._metrics, self._skips = {}, False
+        self._member.whereabouts.part, self._steps.open_call, self._summand = part, "split", call.summand
+        with self._stage.running(part, 1) as sent:
+            yield effects
+        self._member.whereabouts.part, self._steps.open_call, self._summand = None, "", None
+        found = {"makes a collective call": sent, "changes a buffer": self._of_torch.undo_part(),
+                 "changes a frozen weight": self._stage.undo_part(),
+                 "calls the task": self._metrics or self._skips}
+        effects.extend(f"a batch {text}" for text, is_found in found.items() if is_found)
 
     def _sum(self, call: _Call) -> Generator[Any, None, Vector]:
         """Yields parts until the library has the total, and returns that."""
@@ -222,7 +251,7 @@ class Parts:
         sent: Sent = []
         summand.begin_part(weight)
         if weight or must_run:
-            seeds.plant(seeds.mix(steps.position.seed or 0, member.step, steps.splits, part), call.generators)
+            self._plant(call, part)
             self._summand = summand
             with self._stage.running(part, items) as sent:
                 injected.suffer()

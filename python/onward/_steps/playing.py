@@ -43,6 +43,10 @@ class Stage:
         for module, name in self._stored_ranks:
             vars(module)[name] = rank
 
+    def undo_part(self) -> bool:
+        """After a piece of a part. Returns whether it had changed frozen weights."""
+        return bool(self._followers.undo_part())
+
     @contextlib.contextmanager
     def running(self, part: int, items: int) -> Iterator[Sent]:
         """The body runs within this. The result has its collective calls."""

@@ -13,7 +13,7 @@ import weakref
 from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple, Union
 
 from .._data import sources
-from .._runtime import first_versions, runtime
+from .._runtime import evidence, first_versions, runtime
 from .._runtime.doubts import Doubts
 from .._runtime.member import Member
 from .._values import packing, seeds, tree
@@ -72,6 +72,7 @@ class Steps:
         limit = os.environ.get("ONWARD_STEPS") if self._runtime.is_launched else None
         self._limit = int(limit) if limit else member.step_count
         self.lacks_tensors = False  # They will come over the process group; see handover.py.
+        self.is_new = False  # This worker has joined others, and has yet to prove itself; see audit.py.
         self.catches_up = True  # False: the program cannot take a state in the middle of its loop.
         self.rollback, self._is_last_epoch = Rollback(self._runtime), False
         self.start = StepStart()
@@ -97,8 +98,11 @@ class Steps:
         if self._runtime.phase != "start" or self._runtime.protected:
             raise RuntimeError("task.steps(), task.epochs() and task.once() do not mix with task.array() "
                                "or `for step in task'; expected one kind of loop")
+        if "ONWARD_SPAWNED" in os.environ and evidence.bars_successors(self._runtime.directory):
+            self._runtime.retire("earlier successors have computed other numbers than the first workers")
         self.prepare_join(self.kept.objects())
         self._expect(self._runtime.join(self._save))
+        self.is_new = self._runtime.is_joining
 
     def _expect(self, arrival: runtime.Arrival) -> None:
         if arrival.content is not None:

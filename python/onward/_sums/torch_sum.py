@@ -247,11 +247,11 @@ class TorchSum(Summand):
             return fill_rest(vector) or bool(self._model.scalers)
         return fill
 
-    def undo_part(self) -> None:
-        """Takes the place of end_part() after an exception."""
+    def undo_part(self) -> bool:
+        """Takes the place of end_part(), as after an exception. Returns whether a buffer had changed."""
+        self._clear()
         with torch.no_grad():
-            for each in self._buffers:
-                each.take_change()
+            return any([each.take_change()[1] for each in self._buffers])
 
     def _write(self, values: List[Any], factors: List[float]) -> Fill:
         """Takes the gradients of a part, and the changes of the buffers."""

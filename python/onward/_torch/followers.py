@@ -73,6 +73,12 @@ class Followers:
                 weight.data.copy_(old)
             self._signs = self._look()
 
+    def undo_part(self) -> bool:
+        """As if no part had run. Returns whether one had changed the weights."""
+        self.begin_part()
+        moved, self._moved = self._moved, None
+        return moved is not None
+
     def end_part(self) -> Optional[str]:
         """Says what is wrong, if the weights will not be those of one process."""
         if not self._weights or not self._has_changed(signs := self._look()):

@@ -143,6 +143,7 @@ class Changes:
         self._activations: Set[Path] = set()
         self._watch: Optional[Watch] = None
         self._is_thorough = False
+        self.has_left_cache = False  # the newest recording
         self._rest: Optional[Rest] = None
         self._young: Set[Path] = set()  # to objects that the newest thorough step has not seen
         self._late: Set[Path] = set()  # to the bulk that has changed while nobody looked
@@ -293,11 +294,17 @@ class Changes:
                     yield record
                 finally:
                     caches = self._record(seen, record)
+                    self.has_left_cache = bool(caches)
         finally:
             for note in filter(None, map(start.find, caches)):
                 note.renew()
             for note in later:
                 note.undo()
+
+    def name_change(self, record: Record) -> str:
+        """One thing that the newest recording has changed, or an empty text."""
+        paths = [*record["changed"], *record["appended"]]
+        return _name(paths[0]) if paths else "a cache" * self.has_left_cache
 
     def _stays(self, path: Path, new: Any) -> bool:
         """Whether the new value is a cache. Layers keep activations, which nobody reads in the next step."""

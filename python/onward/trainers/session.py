@@ -1,5 +1,6 @@
 """The task of a trainer, and the choice of the worker that writes its files and logs."""
 import contextlib
+import math
 import os
 import sys
 from typing import Any, Callable, Container, Dict, Iterator, List, Mapping, Optional, Sequence, Set
@@ -310,8 +311,11 @@ class Session:
         if self.task.runtime.phase == "forward":
             self.task.runtime.busy()
 
-    def begin_ranks(self, what: str, batch: RankBatch) -> None:
-        """Is called before each step. An optimizer has its state only in the second."""
+    def begin_ranks(self, what: str, batch: RankBatch, shares_ranks: bool = False) -> None:
+        """Is called before each step. An optimizer has its state only in the second.
+
+        `shares_ranks`: several workers can compute one rank (shared_ranks.py).
+        """
         self._steps_begun += 1
         ranks, steps = self.task.ranks, self.task.step_loop
         if self._steps_begun <= 2 and not steps.sharded:
@@ -324,6 +328,15 @@ class Session:
         if self.is_writer and ranks > 1:
             print(f"onward: {what} trains as under `torchrun --nproc-per-node {ranks}'. The workers play "
                   f"those {ranks} ranks, each with its own whole batches", file=sys.__stderr__, flush=True)
+        if self.is_writer and self.task.workers > 1 and (not shares_ranks or steps.sharded):
+            self._tell_cost_of_loss(ranks, self.task.workers)
+
+    def _tell_cost_of_loss(self, ranks: int, workers: int) -> None:
+        factor = math.ceil(ranks / (workers - 1)) / math.ceil(ranks / workers)
+        if factor > 1:
+            print(f"onward: while one of the {workers} workers is missing, a step takes {factor:.3g} times "
+                  "as long. A spare (--spares 1) avoids that, and more ranks than workers lower it",
+                  file=sys.__stderr__, flush=True)
 
     def warn(self, text: str) -> None:
         """The writer says the text, once."""

@@ -12,7 +12,9 @@ from .._ranks import exchange
 from .._ranks.world import world
 from .._values import copies, seeds
 from ..trainers.attributes import replaced
+from ..trainers.changes import Record
 from ..trainers.session import Session
+from ..trainers.shared_ranks import Head, SharedRanks
 from ..trainers.wrapper import Wrapper
 from . import rank_loaders
 from .effects import Effects
@@ -45,6 +47,7 @@ class RankSteps:
         self._trainer, self._session, self._effects = trainer, session, effects
         self._count_operations = trainer.floating_point_ops
         self._prepared: List[Any] = []
+        self._shared = SharedRanks(session)
         self._loader: Optional[RankLoader] = None
         stack.enter_context(replaced(
             trainer, get_train_dataloader=functools.partial(self._make_loaders, trainer.get_train_dataloader),
@@ -84,7 +87,8 @@ class RankSteps:
     def begin(self, batch: RankBatch, sample: Callable[[List[Any]], Any]) -> Tuple[List[Any], Any]:
         """The result of get_batch_samples(). sample(batches) is the inherited method."""
         trainer, own = self._trainer, self._session.own_ranks()
-        self._session.begin_ranks(type(trainer).__name__, batch)
+        self._session.begin_ranks(type(trainer).__name__, batch,
+                                  shares_ranks=trainer.args.gradient_accumulation_steps > 1)
         self._batch, self._counts = batch, [None] * world.size
         name = getattr(trainer.model, "main_input_name", "input_ids")
         self._stand_ins = [dict.fromkeys((name, "attention_mask"), torch.zeros(0, dtype=torch.int64))
@@ -108,18 +112,27 @@ class RankSteps:
         is_padded = kind == "non_padding" and padding is not None
         return int(inputs[name].ne(padding).sum() if is_padded else inputs[name].numel())
 
-    def _play(self, training_step: Callable[..., Any], model: Any, batches: List[Any]) -> Any:
-        trainer, loss, operations, tokens = self._trainer, 0, 0.0, 0
+    def _play(self, training_step: Callable[..., Any], model: Any, batches: List[Any], head: Optional[Head],
+              end: int) -> Tuple[Any, Record]:
+        """Computes the batches behind `head`, up to before `end`. Returns the totals, and the record."""
+        trainer, (loss, operations, tokens) = self._trainer, head.totals if head else (0, 0.0, 0)
         count: Any = self._counts[world.played or 0]
         count = count.to(trainer.args.device, non_blocking=True) if torch.is_tensor(count) else count
         with self._effects.recording() as record:
-            for number, inputs in enumerate(batches, 1):
-                trainer.accelerator.gradient_state._set_sync_gradients(number == len(batches))
+            for number in range(head.batches if head else 0, end):
+                inputs = batches[number]
+                trainer.accelerator.gradient_state._set_sync_gradients(number + 1 == len(batches))
                 loss += training_step(model, trainer._prepare_input(inputs), count)
                 operations += float(self._count_operations(inputs))
                 tokens += self._count_tokens(inputs)
-        self._session.task.metric("loss", loss)
-        return {**record, "operations": operations, "tokens": tokens}
+        return (loss, operations, tokens), record
+
+    def _play_ahead(self, training_step: Callable[..., Any], model: Any, rank: int, head: Optional[Head],
+                    end: int) -> Tuple[Any, str]:
+        totals, record = self._play(training_step, model, self._batch.load(rank), head, end)
+        name = self._effects.changes.name_change(record) or "the log" * bool(record["logs"]) \
+            or "the count of tokens" * bool(record["tokens_seen"])
+        return totals, name and f"a batch changes {name}"
 
     def run(self, training_step: Callable[..., Any], model: Any) -> float:
         """Leaves the step's gradient, and returns its loss."""
@@ -133,8 +146,14 @@ class RankSteps:
             self._effects.begin("training", defers=not is_trimmed)
             if hasattr(model, "generate") and not trainer.args.fsdp:  # Shards need every worker in each call.
                 stack.enter_context(replaced(model, generate=_Remembered(model.generate)))
-            for batches in task.step_parts.split(self._batch, "items", accepts=self._effects.accepts):
-                task.collect(self._play(training_step, model, batches))
+            prepare = self._shared.begin(self._batch, len(self._stand_ins),
+                                         functools.partial(self._play_ahead, training_step, model))
+            for batches in task.step_parts.split(self._batch, "items", None, self._effects.accepts, prepare):
+                (loss, operations, tokens), record = self._play(
+                    training_step, model, batches, self._shared.take(world.played or 0), len(batches))
+                task.metric("loss", loss)
+                task.collect({**record, "operations": operations, "tokens": tokens})
+            self._shared.end()
         records = task.collected
         self._effects.changes.apply_ranks(records)
         trainer.state.num_input_tokens_seen += records[0]["tokens_seen"]

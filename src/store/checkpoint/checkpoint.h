@@ -227,7 +227,7 @@ int checkpoint_read_rows(const char *run, int64_t step, const struct checkpoint_
                          uint64_t first, uint64_t count, void *data, struct error *error);
 
 /* Calls `line` with the 128-bit xxHash of each array, sorted by name. A last call, with a NULL
- * name, gives the hash over all arrays. */
+ * name, gives the hash over all arrays. CHECKPOINT_KEPT_ORIGIN is left out. */
 int checkpoint_sum(const char *run, int64_t step,
                    void (*line)(void *context, const char *sum, const char *name), void *context,
                    struct error *error);

@@ -377,6 +377,8 @@ static int hash_all(const char *run, const struct checkpoint_master *master,
     XXH3_128bits_reset(hashes[1]);
     for (uint32_t i = 0; i < master->array_count; i++) {
         const struct checkpoint_array *array = &master->arrays[i];
+        if (!strcmp(array->name, CHECKPOINT_KEPT_ORIGIN)) /* Each join adds rounds to its count. */
+            continue;
         int code = hash_array(run, master, i, hashes[0], sum, error);
         if (code != ONWARD_OK)
             return code;
