@@ -7,6 +7,8 @@
 #define BASE_SANDBOX_H
 
 #define SANDBOX_VARIABLE "ONWARD_SANDBOX"
+/* The run directory of a program that re-ranks. Its Python then begins to follow its files. */
+#define SANDBOX_RUN_VARIABLE "ONWARD_SANDBOX_RUN"
 #define SANDBOX_INSIDE "/inside"
 #define SANDBOX_OUTSIDE "/outside"
 

@@ -88,7 +88,7 @@ static void check_input(const struct drill_input *input)
 static bool begins_command(const struct drill_input *input, char *const *words)
 {
     static const char *const verbs[] = {"torchrun", "accelerate", "deepspeed", "mpirun",
-                                        "mpiexec",  "exec",       NULL};
+                                        "mpiexec",  "exec",       "run",       NULL};
     extern const struct verb verb_python;
     bool is_command =
         (is_one_of(words[0], verbs) || verb_is(&verb_python, words[0]) || verb_of_site(words[0])) &&
@@ -181,7 +181,7 @@ static const struct argp drill_argp = {
     .parser = parse_drill,
     .args_doc = "TASK\nVERB ARGUMENT...",
     .doc = "Lets random faults happen to a running TASK, and says what each of them cost. With "
-           "a VERB such as srun, mpirun, python or torchrun, shows whether that program comes "
+           "a VERB such as srun, mpirun, python, torchrun or run, shows whether that program comes "
            "back right.",
     .children = children,
 };

@@ -10,6 +10,8 @@ libcli_la_SOURCES += \
 	src/cli/drill/drill_options.h \
 	src/cli/drill/drill_story.c \
 	src/cli/drill/drill_story.h \
+	src/cli/drill/loop_drill.c \
+	src/cli/drill/loop_drill.h \
 	src/cli/drill/masked_text.c \
 	src/cli/drill/masked_text.h \
 	src/cli/drill/output_files.c \

@@ -19,6 +19,7 @@
 #include "cli/drill/drill_costs.h"
 #include "cli/drill/drill_options.h"
 #include "cli/drill/drill_story.h"
+#include "cli/drill/loop_drill.h"
 #include "cli/drill/recipe_drill.h"
 #include "cli/drill/restore_drill.h"
 #include "cli/drill/script_drill.h"
@@ -465,6 +466,8 @@ static int drill_main(int argc, char **argv)
     if (input.restored) /* onward mpirun leaves a program of MPICH to a job step. */
         return restore_drill_run(library_find_mpich_block(input.restored) ? "mpirun" : NULL,
                                  input.restored, input.task.directory, input.steps);
+    if (input.script && !strcmp(input.script[0], "run"))
+        return loop_drill_run(input.script + 1, input.task.directory, input.steps);
     if (input.script && library_find_block(input.script + 1))
         return restore_drill_run(input.script[0], input.script + 1, input.task.directory,
                                  input.steps);

@@ -40,7 +40,7 @@ static int prepare_ranks(struct mpirun_line *line, struct error *error)
 {
     static const char name[] = "PYTHONPATH=";
     int code = python_prepare_ranks(error);
-    for (uint32_t i = 0; code == ONWARD_OK && getenv(PYTHON_RANKS) && i < line->variables.count;
+    for (uint32_t i = 0; code == ONWARD_OK && python_needs_site() && i < line->variables.count;
          i++) {
         char **word = &line->variables.at[i];
         if (begins_with(*word, name))

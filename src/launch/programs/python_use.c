@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/match.h"
+#include "base/sandbox.h"
 #include "launch/programs/find.h"
 
 /* ---- imports ----
@@ -321,22 +322,29 @@ int python_find_entry(char *path, size_t path_bytes, struct error *error)
                      name);
 }
 
+bool python_needs_site(void)
+{
+    return getenv(PYTHON_RANKS) || getenv(SANDBOX_RUN_VARIABLE);
+}
+
 /* A script may replace PYTHONPATH. The trainer then finds torchrun's variables, and fails with the
  * text in the port. Otherwise each process would train alone. */
 int python_prepare_ranks(struct error *error)
 {
     char folder[PATH_MAX], *list;
     const char *given = getenv("PYTHONPATH");
-    if (!getenv(PYTHON_RANKS))
+    if (!python_needs_site())
         return ONWARD_OK;
     if (!find_site(folder, sizeof folder))
         return error_set(error, ONWARD_ERR_NOT_FOUND,
-                         "--ranks: expected %s/site, or the module onward in PYTHONPATH",
-                         ONWARD_DATADIR);
+                         "%s: expected %s/site, or the module onward in PYTHONPATH",
+                         getenv(PYTHON_RANKS) ? "--ranks" : "drill", ONWARD_DATADIR);
     if (asprintf(&list, "%s%s%s", folder, given && *given ? ":" : "", given ? given : "") < 0)
         return error_set(error, ONWARD_ERR_MEMORY, "PYTHONPATH: out of memory");
     setenv("PYTHONPATH", list, 1);
     free(list);
+    if (!getenv(PYTHON_RANKS))
+        return ONWARD_OK;
     setenv("WORLD_SIZE", "2", 1);
     setenv("RANK", "0", 1);
     setenv("LOCAL_RANK", "0", 1);

@@ -15,7 +15,9 @@
  * command uses the module, whatever its files show. */
 void python_take_variables(char *const *pairs, uint32_t count);
 
-/* With PYTHON_RANKS, makes each Python of the program load onward as it starts. */
+/* With PYTHON_RANKS and in a drill, each Python of the program has to load onward as it starts. */
+bool python_needs_site(void);
+/* Arranges that, if it is needed. */
 int python_prepare_ranks(struct error *error);
 
 /* Finds the script by which the ranks of `onward torchrun` begin. */
