@@ -270,13 +270,13 @@ static bool lacks_result(const struct rundir *rundir, const struct task_record *
 
 /* No option can make a script's state fit other ranks, so the record must not take their number. */
 static int check_ranks(const struct rundir *rundir, const struct task_record *there,
-                       const struct task_record *record, struct error *error)
+                       const struct task_record *record, bool goes_on, struct error *error)
 {
     struct run_status status;
     if (!task_kind_of(there)->saves_ranks || task_record_has_job_step(there) ||
         task_record_has_job_step(record) || record->workers == there->workers ||
         rundir_read_status(rundir, &status, NULL) != ONWARD_OK || status.checkpoint_step <= 0 ||
-        record->workers == status.workers || !strcmp(status.state, "complete"))
+        record->workers == status.workers || (!strcmp(status.state, "complete") && !goes_on))
         return ONWARD_OK;
     return error_set(
         error, ONWARD_ERR_INPUT,
@@ -315,7 +315,7 @@ int same_inputs_admit(struct same_inputs *same, const struct rundir *rundir,
         return code;
     if (record->step_count < 0)
         record->step_count = there.step_count;
-    code = check_ranks(rundir, &there, record, error);
+    code = check_ranks(rundir, &there, record, same->rule == INPUTS_GO_ON, error);
     task_record_clear(&there);
     if (code != ONWARD_OK)
         return code;
