@@ -65,7 +65,6 @@ class Audit:
 
     def begin(self) -> None:
         """Is called before the first pass of a split()."""
-        # A single worker does the same, since checkpoints count the rounds and must not depend on the lineup.
         self.compares = self._steps.rollback.is_audit_due()
         self._steps.rollback.is_unchecked = not self.compares
         self._splits += 1
@@ -126,14 +125,14 @@ class Audit:
             results = yield from self._prove(new)
             results = (yield shift) if is_due else results
         else:  # Newcomers without any older worker have nobody to compare with.
-            self._steps.is_new = False
+            self._steps.is_new &= self._worker not in new
         results = (yield from self._compare(results)) if is_due else results
         self.compares = False
         if self._runtime.is_launched:
             yield from self._check_finite(results)
 
     def _prove(self, new: Set[int]) -> Generator[int, Results, Results]:
-        """Each worker computes a part of its neighbour. Newcomers whose setup gives other numbers end here."""
+        """Each worker computes a part of its neighbour. Newcomers with other numbers end here."""
         def find_disputed(passes: vote.Passes) -> Set[int]:
             do_bits_count = not self._is_known(_TUNES | _VARIES)
             return {*vote.disputed_parts(passes, by_norms=True), *vote.disputed_parts(passes) * do_bits_count}
@@ -155,7 +154,7 @@ class Audit:
             if [each.worker for each in passes[1]] != [each.worker for each in passes[3]]:
                 return (yield from self._prove(new))  # Another lineup has computed the repetition.
             if self._runtime.role.rank == 0:
-                self._doubts.warn("a new worker cannot be checked, since the program does not repeat its bits")
+                self._doubts.warn("a new worker cannot be checked: the program does not repeat its bits")
         moved = {part for part, (one, other) in enumerate(zip(*passes[:2])) if one.worker != other.worker}
         self._steps.is_new &= self._worker not in find_newcomers(moved)
         return passes[-1]
