@@ -163,7 +163,8 @@ class Transfer:
             else:
                 with using_gpu(piece.device), torch.cuda.stream(self._find_side(piece.device)):
                     on_host.copy_(piece)
-            summed.add(on_host)
+            for each in memory.split(on_host):
+                summed.add(each)
             yield memory.as_buffer(on_host)
         if summed.checksum() != checksum:
             raise ValueError("the bytes have changed")

@@ -1,4 +1,5 @@
 """The bytes behind tensors and arrays. A storage is copied whole, so its views stay views."""
+import contextlib
 import ctypes
 import hashlib
 import sys
@@ -13,6 +14,7 @@ from . import arrays
 Geometry = Tuple[int, int, Any, Any, Any]  # storage, offset, shape, strides, type
 _ROW = 1023  # An odd length notices that all signs have flipped.
 _PIECE_BYTES = 256 * 4 * _ROW
+_set_threads = getattr(ctypes.CDLL(None), "omp_set_num_threads", int)  # A build may lack OpenMP.
 
 
 def is_wrapper(tensor: Any) -> bool:
@@ -95,6 +97,18 @@ def as_buffer(data: Any) -> memoryview:
     return memoryview((ctypes.c_char * data.numel()).from_address(data.data_ptr()) if data.numel() else b"")
 
 
+@contextlib.contextmanager
+def _in_one_thread() -> Iterator[None]:
+    """OpenMP's threads meet after each small piece, which takes ten times as long on busy cores.
+    torch.set_num_threads() would also change settings of MKL, and so the script's bits."""
+    threads = torch.get_num_threads()
+    _set_threads(1)
+    try:
+        yield
+    finally:
+        _set_threads(threads)
+
+
 class Sums:
     """Sums the rows and the columns of the bytes that the added pieces have together."""
 
@@ -108,9 +122,10 @@ class Sums:
         whole = data.numel() // (4 * _ROW) * 4 * _ROW
         if whole:
             numbers = data[:whole].view(torch.int32).view(-1, _ROW)
-            summed = numbers.sum(0, dtype=torch.int32)
+            with _in_one_thread():
+                summed = numbers.sum(0, dtype=torch.int32)
+                self._rows.append(numbers.sum(1, dtype=torch.int32))
             self._columns = [self._columns[0].add_(summed) if self._columns else summed]
-            self._rows.append(numbers.sum(1, dtype=torch.int32))
         self._rest = data[whole:]
 
     def join(self) -> Any:
@@ -127,9 +142,14 @@ def _sum_pieces(pieces: Iterable[Any]) -> Any:
     return summed.join()
 
 
+def split(data: Any) -> Iterable[Any]:
+    """Returns the pieces for Sums. On the host, the second sum of a piece finds it in the cache."""
+    return list(data.split(_PIECE_BYTES)) if data.is_cpu else [data]
+
+
 def sums(data: Any) -> Any:
-    """Sums the bytes on their device. On the host, the second sum of a piece finds it in the cache."""
-    return _sum_pieces(data.split(_PIECE_BYTES) if data.is_cpu else [data])
+    """Sums the bytes on their device."""
+    return _sum_pieces(split(data))
 
 
 def _digest(summed: Any) -> str:
