@@ -223,8 +223,9 @@ class ShardedState(Shards):
 
     def offer(self) -> runtime.Offer:
         """The library asks which shards this worker can write."""
-        size = self._lay_out(self.kept_cells())
-        if not self.position.cut or not size:
+        # A worker that has joined behind the last round has never adopted its tensors.
+        size = self._lay_out(self.kept_cells()) if self.position.cut else 0
+        if not size:
             return runtime.Offer(0, 0, None, [])
         return runtime.Offer(self._task_cut().size, size, None if self.cut is WHOLE else self.shard,
                              self.journal.shards)
