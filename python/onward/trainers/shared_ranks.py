@@ -149,8 +149,8 @@ class SharedRanks:
             share, rank = self._steps.dealt_parts(), task.rank
             if can_share and not self._room:  # Later the heads would count as the training's own memory.
                 self._room = max(1, self._count_room(meetings))
-            seat = _Seat(share.start, len(share), can_share * self._room, min(self._batch_s, default=0),
-                         min(self._turn_s))
+            seat = _Seat(min(share, default=0), len(share), can_share * self._room,
+                         min(self._batch_s, default=0), min(self._turn_s))
             return [0.0] * len(seat) * rank + list(seat)
 
         width = len(_Seat._fields)
@@ -282,7 +282,7 @@ class SharedRanks:
                 arrived = self._move(stints, worker, meetings, sent)
             return message if part == self._task.own_parts.start else b""
 
-        told = list(filter(None, shared_map.exchange(self._task, self._steps, compute)))
+        told = [each for each in shared_map.exchange(self._task, self._steps, compute) if each]
         inherited = {each.rank for each in stints if each.heir == worker}
         for rank, end, totals, generators, gradients in (each for _, heads in told for each in heads):
             if arrived and rank in arrived:
