@@ -6,7 +6,6 @@ does with a step. doc/developers/check.md describes the whole.
 import contextlib
 import enum
 import math
-import os
 import zlib
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
@@ -83,7 +82,6 @@ class Steps:
         self._interrupted_step = 0  # The earlier start has begun this step, and has left no record of it.
         self._history: int = start.manifest.get("history", 0) if start.manifest else self._number
         self._restored_history, self._stopped_step = self._history, 0
-        self._wants_last = os.environ.get("ONWARD_LAST_CHECKPOINT") != "0" and not self._drill
         self._last_updates = -1  # So many had been made when a training last ended.
         self._phase = Phase.REPEATED_SETUP if start.manifest else Phase.SETUP
         updates.before_first_gradient.append(self._judge.note_platform)
@@ -142,11 +140,14 @@ class Steps:
         `can_go_on`: the script is at the top of a turn, which a higher count would have begun.
         """
         self.end_witness_steps()
-        if self._wants_last and not self._place.is_lost:
+        if self._wants_last():
             self._save_last(can_go_on)
         files.libfiles.repeat_steps(self._phase is Phase.REPEATING)
         if self._drill:
             self._drill.end_training()
+
+    def _wants_last(self) -> bool:
+        return bool(self._member.facts.get("wants_last", True)) and not (self._drill or self._place.is_lost)
 
     def _save_last(self, can_go_on: bool) -> None:
         """See src/fixed_ranks/member/last_snapshot.h."""
@@ -176,8 +177,7 @@ class Steps:
         if not is_well:
             return
         step = self._iterators.step + (self._iterators.step > 0 and self._place.has_uncounted_update())
-        if step and self._wants_last and not self._place.is_lost \
-                and self._place.count_updates() != self._last_updates:
+        if step and self._wants_last() and self._place.count_updates() != self._last_updates:
             self._member.send(member.LAST, code=member.ONLY_EXPORTS)  # No snapshot has the last weights.
         if step > self._iterators.step:
             self._member.end_step(step, 0, False, None)

@@ -1,9 +1,18 @@
 /* last_snapshot.c - see last_snapshot.h. */
 #include "fixed_ranks/member/last_snapshot.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "fixed_ranks/member/news.h"
 #include "runtime/state/state.h"
 #include "store/checkpoint/checkpoint_last.h"
+
+bool last_snapshot_is_wanted(void)
+{
+    const char *given = getenv("ONWARD_LAST_CHECKPOINT");
+    return !given || strcmp(given, "0") != 0;
+}
 
 void last_snapshot_drop(struct rank *rank, int64_t step)
 {

@@ -8,6 +8,8 @@
 
 #include "fixed_ranks/member/member_state.h"
 
+/* False if the user has turned the last checkpoint off. */
+bool last_snapshot_is_wanted(void);
 /* Takes member->message if it is about such a snapshot. */
 void last_snapshot_hear(struct member *member, struct rank *rank);
 /* Frees the rank's file, unless its snapshot is of `step` or of a later step. */

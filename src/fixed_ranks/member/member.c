@@ -63,11 +63,11 @@ static void welcome(struct member *member, struct rank *rank)
     int spill_fd = room_open_spill(&member->room, &has_disk);
     failure_check(member, spill_fd < 0 ? ow->error.code : ONWARD_OK);
     json_t *facts = json_pack(
-        "{s:b, s:i, s:i, s:I, s:b, s:b, s:s?, s:I}", "has_disk", has_disk, "rank",
+        "{s:b, s:i, s:i, s:I, s:b, s:b, s:s?, s:I, s:b}", "has_disk", has_disk, "rank",
         rank->process->rank, "ranks", (int)served_total(&ow->served, (uint32_t)ow->role.size),
         "start", (json_int_t)ow->run.incarnation, "is_careful", member->retries.attempt > 0,
         "is_unchecked", doubt_is_accepted(), "drill", getenv(SCRIPT_DRILL_VARIABLE), "rewound",
-        (json_int_t)rundir_read_rewind_at(ow->run.path));
+        (json_int_t)rundir_read_rewind_at(ow->run.path), "wants_last", last_snapshot_is_wanted());
     char *text = json_dumps(facts, JSON_COMPACT);
     json_decref(facts);
     if (!text)
