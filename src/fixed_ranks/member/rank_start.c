@@ -11,6 +11,7 @@
 #include "base/doubt.h"
 #include "fixed_ranks/command/rank_address.h"
 #include "fixed_ranks/member/failure.h"
+#include "fixed_ranks/member/last_snapshot.h"
 #include "fixed_ranks/member/news.h"
 #include "fixed_ranks/member/placement.h"
 #include "runtime/controller/epoch.h"
@@ -31,13 +32,13 @@ static int write_preamble(const struct rank *rank, int *fd, struct error *error)
 static char *write_facts(const struct member *member, const struct rank *rank, bool has_disk)
 {
     const struct onward *ow = member->ow;
-    json_t *facts =
-        json_pack("{s:b, s:i, s:i, s:I, s:b, s:b, s:s?, s:I}", "has_disk", has_disk, "rank",
-                  rank->process->rank, "ranks",
-                  (int)served_total(&ow->served, (uint32_t)ow->options.fixed_ranks), "start",
-                  (json_int_t)member->start.incarnation, "is_careful", member->retries.attempt > 0,
-                  "is_unchecked", doubt_is_accepted(), "drill", getenv(SCRIPT_DRILL_VARIABLE),
-                  "rewound", (json_int_t)rundir_read_rewind_at(ow->run.path));
+    json_t *facts = json_pack(
+        "{s:b, s:i, s:i, s:I, s:b, s:b, s:s?, s:I, s:b}", "has_disk", has_disk, "rank",
+        rank->process->rank, "ranks",
+        (int)served_total(&ow->served, (uint32_t)ow->options.fixed_ranks), "start",
+        (json_int_t)member->start.incarnation, "is_careful", member->retries.attempt > 0,
+        "is_unchecked", doubt_is_accepted(), "drill", getenv(SCRIPT_DRILL_VARIABLE), "rewound",
+        (json_int_t)rundir_read_rewind_at(ow->run.path), "wants_last", last_snapshot_is_wanted());
     char *text = json_dumps(facts, JSON_COMPACT);
     json_decref(facts);
     return text;
