@@ -229,10 +229,11 @@ class Saver:
         return None
 
     def _write_frozen(self, capture: Any, models: Dict[str, Any], may_be_put_off: bool) -> bool:
-        """Returns False if a thread has begun to write them. The next snapshot writes what that has missed."""
+        """Returns False if a thread has begun to write them. The next snapshot writes what is missing."""
         start = self._start
         unwritten = model.list_unwritten(capture, models, start.run, start.rank, start.ranks)
-        if self._has_begun_frozen or not may_be_put_off or sum(data.numel() for _, data in unwritten) < LARGE_BYTES:
+        is_small = sum(data.numel() for _, data in unwritten) < LARGE_BYTES
+        if is_small or self._has_begun_frozen or not may_be_put_off:
             model.write_frozen(unwritten, start.run)
             return True
         self._has_begun_frozen = True

@@ -64,7 +64,8 @@ class Spill:
         os.ftruncate(self._member.spill_descriptor, self._end)
         return begin
 
-    def _write(self, placed: List[Tuple[int, Any]], begin: int, size: int, most_dirty_bytes: int) -> List[Any]:
+    def _write(self, placed: List[Tuple[int, Any]], begin: int, size: int,
+               most_dirty_bytes: int) -> List[Any]:
         descriptor = self._member.spill_descriptor
         mapped = snapshot.map_file(descriptor, size, mmap.MAP_SHARED, begin, is_temporary=True)
         write_pieces(descriptor, [(begin + offset, each) for offset, each in placed], most_dirty_bytes,

@@ -152,7 +152,7 @@ class Transfer:
         return self._sides[device]
 
     def read_beside_steps(self, data: Any, checksum: str) -> Iterator[memoryview]:
-        """For a job. The script may change or even free the bytes meanwhile, and either raises an exception."""
+        """For a job. Raises an exception if the script changes or frees the bytes meanwhile."""
         summed = memory.Sums()
         for piece in data.split(_PIECE_BYTES):
             self.background.check_wanted()

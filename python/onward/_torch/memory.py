@@ -54,7 +54,7 @@ def disk_zeros(shape: Sequence[int], dtype: torch.dtype, folder: str) -> torch.T
     count = math.prod(shape)
     try:
         with tempfile.NamedTemporaryFile(prefix="onward-mirror.", dir=folder) as file:
-            os.posix_fallocate(file.fileno(), 0, count * dtype.itemsize)  # A full disk would give SIGBUS later.
+            os.posix_fallocate(file.fileno(), 0, count * dtype.itemsize)  # or SIGBUS on a full disk
             return torch.from_file(file.name, True, count, dtype=dtype, device="cpu").view(shape)
     except OSError as error:
         raise MemoryError(f"no memory for {count * dtype.itemsize} bytes, and no space in {folder}: "

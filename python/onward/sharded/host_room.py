@@ -1,6 +1,6 @@
 """Puts the mirrors and the rows of a new cut into the host's memory, or else on a disk.
 
-The rule is that of src/core/storage.h: the program gets its peak and a tenth more, and the copies get the rest.
+The rule is that of src/core/storage.h: the program gets its peak and a tenth more. The copies get the rest.
 """
 import math
 import os
@@ -47,6 +47,6 @@ class HostRoom:
         folder = folder if os.path.isabs(folder) else self._member.directory
         if not self._has_warned:
             self._has_warned = True
-            self._member.runtime.warn(f"{socket.gethostname()} has too little memory for all mirrors, so some "
-                                      f"go to {folder}. The steps may be slower")
+            self._member.runtime.warn(f"{socket.gethostname()} has too little memory for all mirrors, so "
+                                      f"some go to {folder}. The steps may be slower")
         return memory.disk_zeros(shape, dtype, folder)

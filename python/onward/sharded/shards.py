@@ -59,7 +59,8 @@ class Cell:
 
     def make_copy_rows(self, count: int) -> torch.Tensor:
         """The same on the host, for rows that the program would not have without onward."""
-        return self.state.host_room.make_zeros((count, *self.shape[1:]), self.dtype, self.device.type == "cuda")
+        is_pinned = self.device.type == "cuda"
+        return self.state.host_room.make_zeros((count, *self.shape[1:]), self.dtype, is_pinned)
 
 
 class Shards:

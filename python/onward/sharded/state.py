@@ -150,7 +150,8 @@ class ShardedState(Shards):
             attempts.clear()
             self.member.runtime.busy()
             new = Cut([each.host for each in meetings.seats], self._host_failures)
-            self.host_room.look_again(new.hosts.count(new.hosts[meetings.rank]), self._guess_growth(cells, new))
+            workers_on_host = new.hosts.count(new.hosts[meetings.rank])
+            self.host_room.look_again(workers_on_host, self._guess_growth(cells, new))
             attempts.append(recut := Recut(self, cells, self._task_cut(), self._living_holders(), new))
             recut.fetch([cell for model in self._on_meta if not self.position.cut for cell in
                          first_values.fill_shards(model, self._initializer(model), new, recut.rooms)])
@@ -176,7 +177,7 @@ class ShardedState(Shards):
             unit.repoint()
 
     def _guess_growth(self, cells: Dict[str, Cell], new: Cut) -> int:
-        """Before its first step a worker's peak is unknown: gradients and Adam add three times the weights."""
+        """A new worker's peak is unknown. Gradients and Adam add three times the weights."""
         on_host = sum(each.shape[0] * each.row_bytes for each in cells.values() if each.device.type == "cpu")
         if self.cut is WHOLE:
             return 4 * on_host // new.size

@@ -382,7 +382,7 @@ int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_ed
     return ONWARD_OK;
 }
 
-/* A task with fixed ranks completes without a checkpoint of its last step. */
+/* The block and recipes complete without a checkpoint of their last step, and so may a script. */
 static void describe_going_on(const struct rundir *rundir, bool is_finished, char *text,
                               size_t size)
 {
