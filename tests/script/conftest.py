@@ -26,6 +26,7 @@ from onward._script import entry, files, member, rewriting, snapshot
 from onward._variables import compiled
 
 SHAPES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "shapes.py")
+_TARGET = snapshot.TARGET.pack(0, 1 << 40, 0, 0, 0)
 _addresses = (f"onward-test/{os.getpid()}/{number}" for number in itertools.count())
 sys.path.append(os.path.join(os.path.dirname(SHAPES), "site-packages"))
 builtins.__onward_on__ = bool
@@ -161,11 +162,11 @@ class Task:
                 verdict = member.SAVE if is_saved else member.GO
                 flag = verdict == member.GO and self.is_save_near or step == stop
                 head = HEAD.pack(verdict, 0, step, flag, 0)
-                socket.send_fds(connection, [head + snapshot.TARGET.pack(0, 1 << 40, 0, 0, 0)],
+                socket.send_fds(connection, [head + _TARGET],
                                 [memory, memory] if verdict == member.SAVE else [])  # It reads no roles.
             elif (kind, code) == (member.LAST, member.ASKS):
                 head = HEAD.pack(member.SAVE, 0, member.BEHIND_LOOP, 0, 0)
-                socket.send_fds(connection, [head + snapshot.TARGET.pack(0, 1 << 40, 0, 0)], [memory, memory])
+                socket.send_fds(connection, [head + _TARGET], [memory, memory])
             elif kind == member.LAST:
                 outcome.last_step, outcome.can_go_on = step, code == member.GOES_ON
             elif kind == member.SAVED and code and step == member.BEHIND_LOOP:

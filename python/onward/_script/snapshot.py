@@ -27,7 +27,7 @@ _libc.mmap.restype = ctypes.c_ssize_t
 _libc.mmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t, *[ctypes.c_int] * 3, ctypes.c_int64]
 _libc.munmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t]
 _libc.madvise.argtypes = [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int]
-_MAP_POPULATE = 0x8000
+_MAP_POPULATE, _MADV_HUGEPAGE = 0x8000, 14
 
 
 class Target(NamedTuple):
@@ -78,6 +78,13 @@ def map_file(descriptor: int, size: int, flags: int, offset: int = 0, is_tempora
     _libc.madvise(address, size, mmap.MADV_DONTFORK)
     memory = (ctypes.c_char * size).from_address(address)
     weakref.finalize(memory, _unmap, os.getpid(), address, size, is_temporary).atexit = False
+    return memory
+
+
+def allocate(size: int) -> Any:
+    """The kernel makes huge pages several times as fast as small ones, if it has any."""
+    memory = map_file(-1, size, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS)
+    _libc.madvise(ctypes.addressof(memory), size, _MADV_HUGEPAGE)
     return memory
 
 

@@ -4,7 +4,6 @@ Most scripts never need those weights again, and must not be killed for them. So
 that the member has opened. The kernel writes its pages out when memory runs short. If the host has memory
 to spare, the script waits only for a copy in memory, and a thread moves that into the file.
 """
-import contextlib
 import itertools
 import mmap
 import os
@@ -19,15 +18,6 @@ from .member import Member
 from .transfer import to_host, write_pieces
 
 LARGE_BYTES = 32 << 20
-
-
-def _allocate(size: int) -> Any:
-    """The kernel makes huge pages several times as fast as small ones."""
-    memory = mmap.mmap(-1, size, mmap.MAP_PRIVATE)
-    memory.madvise(mmap.MADV_DONTFORK)
-    with contextlib.suppress(OSError):
-        memory.madvise(mmap.MADV_HUGEPAGE)
-    return memory
 
 
 def _show(memory: Any, placed: List[Tuple[int, Any]]) -> List[Any]:
@@ -50,7 +40,7 @@ class Spill:
         placed = list(zip(offsets, blobs))
         if free_bytes <= 3 * size:
             return self._write(placed, self._reserve(size), size, free_bytes // 2)
-        kept = _show(_allocate(size), placed)
+        kept = _show(snapshot.allocate(size), placed)
         for copy, each in zip(kept, blobs):
             copy.copy_(each)
         if self._member.facts.get("has_disk"):
