@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-enum { LINE_BYTES = 64, HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
+enum { LINE_BYTES = 64, PAGE_BYTES = 4096, HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
 
 void *pages_allocate(size_t bytes)
 {
@@ -28,6 +28,12 @@ void *pages_allocate_zeroed(size_t bytes)
 {
     void *memory = pages_allocate_rounded(bytes);
     return memory ? memset(memory, 0, bytes) : NULL;
+}
+
+void pages_touch(void *memory, size_t bytes)
+{
+    for (size_t at = 0; at < bytes; at += PAGE_BYTES)
+        ((volatile char *)memory)[at] = 0;
 }
 
 bool pages_file_create(struct pages_file *file, uint64_t bytes)

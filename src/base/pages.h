@@ -18,6 +18,9 @@ void *pages_allocate_rounded(size_t bytes);
 /* As pages_allocate_rounded, but the memory is zeroed. */
 void *pages_allocate_zeroed(size_t bytes);
 
+/* Makes the kernel provide the pages of memory whose contents do not matter. */
+void pages_touch(void *memory, size_t bytes);
+
 /* Memory that another process can map through `fd`. A zeroed struct holds no memory. */
 struct pages_file {
     void *base;

@@ -270,6 +270,7 @@ static int pass_body(struct onward *ow, struct pass *pass)
     /* No lineup takes shards from memory. The split then waits until all have freed theirs. */
     if (!own_state_is_used(ow))
         shards_free_held(ow);
+    copies_files_clear(ow);
     code = transport_split(ow->transport, pass->lineup_rank);
     if (code == ONWARD_OK && pass->opening.move_to_all)
         code = transport_split_movers(ow->transport, !ow->dedicated);

@@ -73,7 +73,7 @@ static int decide(struct onward *ow, struct onward_role *role)
         return error_set(&ow->error, ONWARD_ERR_LOST, "the program was lost");
     if (!has_role(ow) || (ow->kept && !rounds_meet(ow)))
         return ONWARD_DONE;
-    if (own_state_is_wanted(ow, copies_are_due(ow) || worker_checkpoint_is_due(ow)))
+    if (own_state_is_wanted(ow, worker_checkpoint_is_due(ow)))
         return OWN_STATE_WANTED;
     bool is_doubted = verify_doubts_shards(ow);
     if (!is_doubted && (copies_step(ow) || transport_loss_seen(ow->transport) || copies_hold(ow)))

@@ -204,6 +204,7 @@ static void release(struct onward *ow)
     kept_release(ow);
     unread_forget(ow);
     own_state_release(ow);
+    copies_files_release(ow);
     shards_release(ow);
     refusals_release(ow);
     free(ow->faults);

@@ -28,8 +28,6 @@ onward_torchrun_SOURCES = \
 	src/fixed_ranks/member/room.h \
 	src/fixed_ranks/member/snapshot.c \
 	src/fixed_ranks/member/snapshot.h \
-	src/fixed_ranks/member/snapshot_files.c \
-	src/fixed_ranks/member/snapshot_files.h \
 	src/fixed_ranks/member/step_counter.h \
 	src/fixed_ranks/member/timeouts.c \
 	src/fixed_ranks/member/timeouts.h \

@@ -11,6 +11,7 @@
 #include "runtime/state/copies.h"
 #include "runtime/state/host_room.h"
 #include "runtime/state/own_state.h"
+#include "runtime/worker/worker_checkpoint.h"
 #include "store/copies/local_disk.h"
 #include "store/rundir/script_record.h"
 
@@ -30,8 +31,10 @@ int room_open(struct room *room, struct onward *ow, struct error *error)
     uint64_t offset = 0;
     int code = snapshot_files_clear(ow, &offset, error);
     for (uint32_t i = 0; i < room->count; i++)
-        room->ranks[i].files = (struct snapshot_files){
-            .ow = ow, .offset = offset, .rank = own_state_shard(ow, i).index};
+        room->ranks[i].files = (struct snapshot_files){.ow = ow,
+                                                       .offset = offset,
+                                                       .rank = own_state_shard(ow, i).index,
+                                                       .get_saving = worker_shared_flight};
     return code;
 }
 
@@ -243,7 +246,7 @@ bool room_prepare(struct room *room, uint32_t part, struct snapshot_file **ready
     if (!file && !snapshot_files_are_preparing(&rank->files))
         file = add_file(room, rank);
     *ready = file;
-    return file && snapshot_file_prepare(file, rank->files.offset + rank->planned_bytes);
+    return file && snapshot_file_prepare(file, rank->files.offset + rank->planned_bytes, true);
 }
 
 /* A part may outgrow the plan by its share of the room that the plan has left. */

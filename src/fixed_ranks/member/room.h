@@ -11,8 +11,8 @@
 #include "base/memory.h"
 #include "fixed_ranks/member/protocol.h"
 #include "fixed_ranks/member/snapshot.h"
-#include "fixed_ranks/member/snapshot_files.h"
 #include "mpi/team_calls.h"
+#include "runtime/state/snapshot_files.h"
 
 enum { ROOM_LOOK_NS = 100000000 };
 

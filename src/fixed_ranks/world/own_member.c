@@ -24,6 +24,7 @@
 #include "runtime/state/state.h"
 #include "runtime/verify/verify.h"
 #include "runtime/worker/nan_look.h"
+#include "runtime/worker/worker_checkpoint.h"
 
 enum {
     CLOSING_LIMIT_S = 60,
@@ -222,7 +223,7 @@ bool member_end_step(void)
     if (verdict <= ONWARD_DONE)
         leave();
     if (verdict != ONWARD_STEP)
-        own_state_begin(world.ow);
+        own_state_begin(world.ow, worker_checkpoint_is_due(world.ow));
     return verdict != ONWARD_STEP;
 }
 

@@ -27,7 +27,7 @@ struct copies_agreement {
     int64_t interval;     /* steps to the next copy */
     bool newest_is_whole; /* every worker wrote its newest copy */
     bool flight_ended, flight_is_whole;
-    bool wants_plan;
+    bool wants_plan, lacks_pages;
     uint64_t bytes; /* of the largest part */
     struct cadence_sample sample;
 };
@@ -169,7 +169,7 @@ static void copies_settle(struct onward *ow, const struct copies_agreement *agre
 /* ---- new copies ---- */
 
 /* Writing copies may take 1 / COST_DIVISOR of the time. */
-enum { COST_DIVISOR = 100, MAX_INTERVAL = 1000000 };
+enum { COST_DIVISOR = 100, PAGES_COST_DIVISOR = 20, MAX_INTERVAL = 1000000 };
 
 /* A copy that finds no room counts as at least this slow, so it is not retried after every step. */
 static const int64_t NO_ROOM_COST_NS = 10000000;
@@ -348,17 +348,21 @@ static void measure_costs(struct onward *ow, int64_t write_ns)
 }
 
 struct storing {
-    const struct onward *ow;
+    struct onward *ow;
     _Atomic uint64_t bytes;
 };
 
-static int write_in_tier(const struct onward *ow, enum storage_tier tier, const struct copy_id *id,
+static int write_in_tier(struct onward *ow, enum storage_tier tier, const struct copy_id *id,
                          const struct checkpoint_array *arrays, uint64_t *bytes,
                          struct error *error)
 {
     char buffer[PATH_MAX], path[PATH_MAX];
     struct saved_place local = handle_place(ow), place = host_room_place(ow, tier, buffer);
-    int code = tier == STORAGE_LOCAL ? ONWARD_OK : host_room_make(ow, tier, path, error);
+    int code =
+        tier == STORAGE_LOCAL ? copies_files_write(ow, id, bytes, error) : ONWARD_ERR_ARGUMENT;
+    if (code != ONWARD_ERR_ARGUMENT)
+        return code;
+    code = tier == STORAGE_LOCAL ? ONWARD_OK : host_room_make(ow, tier, path, error);
     if (code == ONWARD_OK && !copy_has_room(&place, shards_copy_bytes(ow)))
         code = error_set(error, ONWARD_ERR_NO_SPACE, "%.60s has no space left in %.160s", ow->host,
                          place.directory);
@@ -370,13 +374,13 @@ static int write_in_tier(const struct onward *ow, enum storage_tier tier, const 
 static int store_copy(void *context, uint32_t part, struct error *error)
 {
     struct storing *storing = context;
-    const struct onward *ow = storing->ow;
+    struct onward *ow = storing->ow;
     const struct own_shard shard = own_state_shard(ow, part);
     struct saved_place place = handle_place(ow);
     struct copy_id id = own_id(ow, part);
     uint64_t bytes = 0;
     int code = shard.loan && shard.loan->file.path && !shard.loan->is_shard
-                   ? copy_adopt(&place, &id, shard.arrays, &shard.loan->file, &bytes, error)
+                   ? copy_adopt(&place, &id, shard.arrays, 1, &shard.loan->file, &bytes, error)
                    : ONWARD_ERR_ARGUMENT;
     if (code == ONWARD_ERR_ARGUMENT)
         code = write_in_tier(ow, storage_own_tier(ow->state->copies.room.plan), &id, shard.arrays,
@@ -425,7 +429,8 @@ static bool agree(struct onward *ow, struct copies_agreement *agreed)
                         times->step_ns,
                         times->work_ns + partner_processor_ns(partner) - times->processor_ns,
                         flight_is_needless(&copies->flight) ? 0 : partner_transfer_ns(partner),
-                        times->wait_ns > 0 ? clock_ns() - times->wait_ns : 0};
+                        times->wait_ns > 0 ? clock_ns() - times->wait_ns : 0,
+                        own_state_lacks_pages(ow)};
     if (transport_max(ow->transport, values, sizeof values / sizeof *values) != ONWARD_OK) {
         transport_note_loss(ow->transport);
         return false;
@@ -435,6 +440,7 @@ static bool agree(struct onward *ow, struct copies_agreement *agreed)
                                         .flight_ended = !values[2],
                                         .flight_is_whole = !values[3],
                                         .wants_plan = values[4] != 0,
+                                        .lacks_pages = values[10] != 0,
                                         .bytes = (uint64_t)values[5]};
     agreed->sample =
         (struct cadence_sample){.step_ns = values[6],
@@ -452,8 +458,9 @@ static bool agree(struct onward *ow, struct copies_agreement *agreed)
 static void plan_settling(struct onward *ow, bool is_new)
 {
     struct copies *copies = &ow->state->copies;
-    bool is_open = copies->newest_step >= 0 || copies->flight.step >= 0;
-    copies->settle_wait = is_new || is_large(ow) ? 1 : 2 * copies->settle_wait;
+    bool is_open = copies->newest_step >= 0 || copies->flight.step >= 0 || copies->awaits_pages;
+    copies->settle_wait =
+        is_new || copies->awaits_pages || is_large(ow) ? 1 : 2 * copies->settle_wait;
     copies->settle_step = is_open ? ow->complete_step + copies->settle_wait : INT64_MAX;
 }
 
@@ -475,20 +482,61 @@ static bool judge(struct onward *ow, const struct cadence_sample *sample)
     return false;
 }
 
+/* A byte of new pages takes about a nanosecond. A long step can afford to wait for them. */
+bool copies_may_await_pages(const struct onward *ow, uint64_t bytes)
+{
+    const struct copies *copies = &ow->state->copies;
+    return copies->cadence.failures <= 0 && ow->options.local_steps <= 0 &&
+           bytes >= STORAGE_SMALL_BYTES &&
+           (int64_t)bytes > copies->times.step_ns / PAGES_COST_DIVISOR;
+}
+
+enum set_outlook { SET_IS_READY, SET_AWAITS_PAGES, SET_IS_SKIPPED };
+
+/* Collective. A loss skips the set. */
+static enum set_outlook prepare_set(struct onward *ow, const struct copies_agreement *agreed)
+{
+    struct copies *copies = &ow->state->copies;
+    if (agreed->lacks_pages)
+        return SET_AWAITS_PAGES;
+    if (agreed->wants_plan && !copies_room_plan(ow))
+        return SET_IS_SKIPPED;
+    copies_make_room(ow);
+    copies->interval = agreed->interval;
+    if (own_state_loan(ow) || (!copies->is_off && !is_large(ow)))
+        return SET_IS_READY;
+    /* A host has room for two large sets: the one that has arrived, and the one under way. */
+    if (copies->is_off || copies->flight.step >= 0)
+        return SET_IS_SKIPPED;
+    int64_t awaits = copies_files_reserve(ow) && copies_may_await_pages(ow, shards_copy_bytes(ow));
+    if (transport_max(ow->transport, &awaits, 1) == ONWARD_OK)
+        return awaits ? SET_AWAITS_PAGES : SET_IS_READY;
+    transport_note_loss(ow->transport);
+    return SET_IS_SKIPPED;
+}
+
+/* The set follows the next step, because a rank with the block has not given its state. */
+static void look_for_pages(struct onward *ow, const struct copies_agreement *agreed)
+{
+    struct copies *copies = &ow->state->copies;
+    copies->awaits_pages = prepare_set(ow, agreed) == SET_AWAITS_PAGES;
+    copies->next_step = copies->awaits_pages ? INT64_MAX : ow->complete_step + 1;
+}
+
 static void write_set(struct onward *ow, struct copies_agreement *agreed)
 {
     struct copies *copies = &ow->state->copies;
     const struct copy_id id = own_id(ow, 0);
-    if (agreed->wants_plan && !copies_room_plan(ow))
-        return;
-    copies_make_room(ow);
-    copies->interval = agreed->interval;
-    /* A host has room for two large sets, which are the one that has arrived and the one under way.
-     */
-    if (!own_state_loan(ow) && (copies->is_off || (is_large(ow) && copies->flight.step >= 0))) {
+    enum set_outlook outlook = prepare_set(ow, agreed);
+    if (outlook == SET_AWAITS_PAGES) {
+        copies->awaits_pages = true;
+        copies->cadence.is_each_step = false;
+        copies->next_step = INT64_MAX;
+    } else if (outlook == SET_IS_SKIPPED) {
         plan_next(ow);
-        return;
     }
+    if (outlook != SET_IS_READY)
+        return;
     write_copy(ow);
     flight_begin(ow, &id, agreed->bytes);
     /* Once any worker begins the next step, a killed process must find all copies written. */
@@ -552,6 +600,8 @@ void copies_follow_plan(struct onward *ow, enum storage_plan plan)
 {
     struct copies *copies = &ow->state->copies;
     flight_direct(ow, storage_others_tier(plan));
+    if (storage_own_tier(plan) != STORAGE_LOCAL)
+        copies_files_release(ow);
     if (storage_others_tier(plan) == STORAGE_NOWHERE)
         prune(ow, is_received, ow);
     copies->is_off = storage_own_tier(plan) == STORAGE_NOWHERE;
@@ -599,13 +649,17 @@ bool copies_step(struct onward *ow)
     if (copies->times.wait_ns == 0 &&
         (ow->complete_step > copies->begin_step || !copies->times.step_ns))
         measure_step(ow);
+    if (copies->awaits_pages)
+        own_state_look_for_pages(ow);
     if (!agree(ow, &agreed))
         return false;
     if (is_judged && judge(ow, &agreed.sample))
         return true;
     int64_t begin_ns = clock_ns();
     copies_settle(ow, &agreed);
-    if (is_due && (!is_last || copies->cadence.is_each_step))
+    if (copies->awaits_pages)
+        look_for_pages(ow, &agreed);
+    else if (is_due && (!is_last || copies->cadence.is_each_step))
         write_set(ow, &agreed);
     copies->times.work_ns += clock_ns() - begin_ns;
     plan_settling(ow, is_due);
@@ -638,7 +692,8 @@ int copies_write_extra(struct onward *ow)
         copies->saved_step == id.step)
         return ONWARD_OK;
     int code = ONWARD_ERR_NO_SPACE;
-    for (enum storage_tier tier = copies_room_find_extra(ow);
+    for (enum storage_tier tier = copies_files_have_free(ow) ? STORAGE_LOCAL
+                                                             : copies_room_find_extra(ow);
          tier < STORAGE_TIER_COUNT && code != ONWARD_OK; tier++)
         code = write_in_tier(ow, tier, &id, ow->arrays, &copies->bytes, &error);
     if (code == ONWARD_OK)

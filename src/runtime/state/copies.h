@@ -18,6 +18,7 @@
 
 #include "core/cadence.h"
 #include "runtime/member/handle.h"
+#include "runtime/state/copies_files.h"
 #include "runtime/state/copies_flight.h"
 #include "runtime/state/copies_room.h"
 #include "store/checkpoint/copy.h"
@@ -38,6 +39,7 @@ struct copies_clocks {
 /* This worker's schedule and record of copies. Only the files copies*.c use the fields. */
 struct copies {
     int64_t next_step;    /* when to write next */
+    bool awaits_pages;    /* The set that was due is put off, until all workers have its pages. */
     int64_t failed_step;  /* The start before got so far. A bug will end this one there too. */
     int64_t whole_step;   /* this epoch's newest complete set; -1: none */
     int64_t newest_step;  /* the newest copy, until all workers agree on it; -1: none */
@@ -80,6 +82,8 @@ bool copies_step(struct onward *ow);
 void copies_write_now(struct onward *ow);
 /* Returns whether copies_step is about to write a copy. */
 bool copies_are_due(const struct onward *ow);
+/* Returns whether a copy of so many bytes is put off while a thread reserves its pages. */
+bool copies_may_await_pages(const struct onward *ow, uint64_t bytes);
 /* Leaves the time until now out of the measured steps, as after a program's setup. */
 void copies_restart_clock(struct onward *ow);
 /* Makes a copy due at complete_step. All workers have to call this, and the next function, alike.

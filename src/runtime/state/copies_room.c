@@ -95,12 +95,15 @@ static bool measure_together(struct onward *ow, struct storage_host *host)
     return true;
 }
 
-/* A plan counts on the room that the copies of an earlier lineup or plan still take. */
-static bool is_crowded(const struct storage_host *host, enum storage_plan plan)
+/* A plan counts on the room that the copies of an earlier lineup or plan still take. The files
+ * that wait for the next set are part of the plan. */
+static bool is_crowded(struct onward *ow, const struct storage_host *host)
 {
-    return host->held_bytes[STORAGE_LOCAL] > 0 &&
-           host->room_bytes[STORAGE_LOCAL] - host->held_bytes[STORAGE_LOCAL] <
-               storage_needed_bytes(host, plan, STORAGE_LOCAL) / SET_COUNT;
+    const struct copies_room *room = &ow->state->copies.room;
+    int64_t held_bytes =
+        host->held_bytes[STORAGE_LOCAL] - (copies_files_have_free(ow) ? room->own_bytes : 0);
+    return held_bytes > 0 && host->room_bytes[STORAGE_LOCAL] - held_bytes <
+                                 storage_needed_bytes(host, room->plan, STORAGE_LOCAL) / SET_COUNT;
 }
 
 static bool choose(struct onward *ow)
@@ -124,8 +127,12 @@ static bool choose(struct onward *ow)
         copies_follow_plan(ow, room->plan);
     if (room->plan != before && storage_others_tier(room->plan) == STORAGE_DISK)
         host_room_make(ow, STORAGE_DISK, path, NULL); /* A copy that fails reports the reason. */
-    if (is_crowded(&host, room->plan) && !host_room_move_to_disk(ow))
-        copies_trim(ow);
+    if (is_crowded(ow, &host)) {
+        if (snapshot_files_count(&ow->state->files, STORAGE_LOCAL) > copies_files_have_free(ow))
+            copies_files_release(ow); /* A second name would keep a moved copy in memory. */
+        if (!host_room_move_to_disk(ow))
+            copies_trim(ow);
+    }
     /* No copy of another host may arrive before this one has made room. */
     return transport_max(ow->transport, &own, 1) == ONWARD_OK;
 }

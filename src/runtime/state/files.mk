@@ -6,6 +6,8 @@ libruntime_la_SOURCES += \
 	src/runtime/state/copies_bring_own.c \
 	src/runtime/state/copies_faults.c \
 	src/runtime/state/copies_faults.h \
+	src/runtime/state/copies_files.c \
+	src/runtime/state/copies_files.h \
 	src/runtime/state/copies_flight.c \
 	src/runtime/state/copies_flight.h \
 	src/runtime/state/copies_room.c \
@@ -28,5 +30,7 @@ libruntime_la_SOURCES += \
 	src/runtime/state/shards.h \
 	src/runtime/state/slots.c \
 	src/runtime/state/slots.h \
+	src/runtime/state/snapshot_files.c \
+	src/runtime/state/snapshot_files.h \
 	src/runtime/state/state.c \
 	src/runtime/state/state.h

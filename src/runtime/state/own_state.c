@@ -75,9 +75,17 @@ int own_state_lay_out(struct onward *ow, const struct seats *seats, int32_t work
     return ONWARD_OK;
 }
 
+static void await_pages(struct own_state *own)
+{
+    if (own->is_reserving)
+        background_end(&own->reserving);
+    own->lacks_pages = own->is_reserving = false;
+}
+
 void own_state_release(struct onward *ow)
 {
     struct own_state *own = &ow->state->own;
+    await_pages(own);
     own_state_drop_restored(ow);
     free(own->parts);
     own->parts = NULL;
@@ -135,11 +143,11 @@ bool own_state_is_absent(const struct onward *ow)
            (own_state_is_used(ow) && ow->state->own.passed_step == ow->complete_step);
 }
 
-bool own_state_is_wanted(const struct onward *ow, bool is_due)
+bool own_state_is_wanted(const struct onward *ow, bool is_checkpoint_due)
 {
     const struct own_state *own = &ow->state->own;
     return own_state_is_used(ow) && !own_state_is_absent(ow) && own->step != ow->complete_step &&
-           (is_due || own->is_lent);
+           (is_checkpoint_due || (copies_are_due(ow) && !own->lacks_pages) || own->is_lent);
 }
 
 bool own_state_refuses(const struct onward *ow, int64_t incarnation)
@@ -249,14 +257,17 @@ static int resize(struct onward *ow, struct array_part *part, uint64_t size)
 
 /* A restore had to guess the program's size, so the first filling chooses the part's place again.
  */
-void own_state_begin(struct onward *ow)
+void own_state_begin(struct onward *ow, bool is_for_checkpoint)
 {
     struct own_state *own = &ow->state->own;
+    await_pages(own);
+    own->may_be_put_off = !is_for_checkpoint;
     own->begin_ns = clock_ns();
     if (own->room_bytes == 0 && held(ow)->mapped_bytes > 0)
         shards_free_data(held(ow));
     else if (own->room_bytes == 0)
         own->room_bytes = held(ow)->elements;
+    own->filled_bytes = held(ow)->elements < own->room_bytes ? held(ow)->elements : own->room_bytes;
     held(ow)->elements = 0;
 }
 
@@ -266,11 +277,15 @@ int own_state_add(struct onward *ow, const void *bytes, uint64_t size)
     struct array_part *part = held(ow);
     uint64_t needed = part->elements + size;
     if (needed > own->room_bytes) {
+        own->lacks_pages |=
+            own->may_be_put_off && copies_may_await_pages(ow, needed - own->filled_bytes);
+        if (own->lacks_pages) /* No byte has to move with the buffer. */
+            part->elements = 0;
         if (resize(ow, part, needed + needed / 4) != ONWARD_OK)
             return ONWARD_ERR_MEMORY;
         own->room_bytes = needed + needed / 4;
     }
-    if (size > 0)
+    if (size > 0 && !own->lacks_pages)
         memcpy((char *)part->data + part->elements, bytes, size);
     part->elements = needed;
     return ONWARD_OK;
@@ -303,11 +318,34 @@ void own_state_lend(struct onward *ow, uint32_t part, const struct own_loan *loa
     own->array.is_lent = loan->is_large;
 }
 
+static void reserve_pages(void *argument)
+{
+    const struct array_part *part = argument;
+    pages_touch(part->data, part->elements);
+}
+
+bool own_state_lacks_pages(const struct onward *ow)
+{
+    return ow->state->own.lacks_pages;
+}
+
+void own_state_look_for_pages(struct onward *ow)
+{
+    struct own_state *own = &ow->state->own;
+    if (!own->is_reserving || background_is_done(&own->reserving))
+        await_pages(own);
+}
+
 void own_state_end(struct onward *ow)
 {
-    const struct own_state *own = &ow->state->own;
+    struct own_state *own = &ow->state->own;
     if (!own->is_lent)
         describe(ow, held(ow)->data, clock_ns() - own->begin_ns);
+    if (own->lacks_pages) {
+        own->step = -1;
+        own->is_reserving = background_begin(&own->reserving, BACKGROUND_NORMAL, reserve_pages,
+                                             held(ow), NULL) == ONWARD_OK;
+    }
     for (uint32_t i = 0; i < own->part_count && own->parts[i].restored.base; i++)
         own_state_lend(ow, i,
                        &(struct own_loan){.bytes = own->parts[i].incoming,

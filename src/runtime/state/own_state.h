@@ -68,9 +68,14 @@ typedef void own_preview(void *context, const struct own_lineup *lineup);
 
 /* own_state.c alone knows the fields. */
 struct own_state {
-    int64_t step;        /* whose state the part holds; -1: none */
-    uint64_t room_bytes; /* of the part's buffer, once it has grown */
+    int64_t step;          /* whose state the part holds; -1: none */
+    uint64_t room_bytes;   /* of the part's buffer, once it has grown */
+    uint64_t filled_bytes; /* of that buffer, by the filling or the restore before */
     int64_t begin_ns, filling_ns;
+    bool may_be_put_off; /* This filling serves only a copy. */
+    bool lacks_pages;    /* The newest filling has only measured the part. */
+    bool is_reserving;
+    struct background_task reserving;
     bool is_lent;                /* the caller owns the bytes; see own_state_declare_lent */
     bool has_last;               /* see own_state_keep_last */
     int64_t passed_step;         /* the step whose state the caller cannot give; -1: none */
@@ -105,7 +110,7 @@ int own_state_for_each(const struct onward *ow, background_job *job, void *conte
                        struct error *error);
 
 /* Returns whether onward_next has to ask for the state of complete_step. */
-bool own_state_is_wanted(const struct onward *ow, bool is_due);
+bool own_state_is_wanted(const struct onward *ow, bool is_checkpoint_due);
 /* Returns whether nothing can be saved at complete_step. */
 bool own_state_is_absent(const struct onward *ow);
 bool own_state_refuses(const struct onward *ow, int64_t incarnation);
@@ -122,10 +127,14 @@ const void *own_state_restored(struct onward *ow, uint64_t *size);
 const struct own_file *own_state_restored_file(const struct onward *ow, uint32_t part);
 void own_state_drop_restored(struct onward *ow);
 
-/* These fill the part, with at least one byte. Errors: MEMORY. */
-void own_state_begin(struct onward *ow);
+/* These fill the part, with at least one byte. A filling for a copy that needs many new pages only
+ * measures the part. A thread then reserves them, and the copy is put off. Errors: MEMORY. */
+void own_state_begin(struct onward *ow, bool is_for_checkpoint);
 int own_state_add(struct onward *ow, const void *bytes, uint64_t size);
 void own_state_end(struct onward *ow);
+/* The answer changes only by a filling, and by own_state_look_for_pages. */
+bool own_state_lacks_pages(const struct onward *ow);
+void own_state_look_for_pages(struct onward *ow);
 /* Lend all parts, in order. The bytes must stay until onward_next has returned ONWARD_STEP. */
 void own_state_lend(struct onward *ow, uint32_t part, const struct own_loan *loan);
 /* A copy that is due follows the next step, and a checkpoint is ordered again. */

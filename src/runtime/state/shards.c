@@ -6,10 +6,9 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "base/pages.h"
 #include "runtime/state/state.h"
 #include "store/checkpoint/slab.h"
-
-enum { ALIGNMENT_BYTES = 64 };
 
 bool shards_any(const struct onward *ow)
 {
@@ -143,8 +142,7 @@ static int lay_out(struct onward *ow, uint32_t index, int rank, int size, uint64
     if (code != ONWARD_OK)
         return code;
     uint64_t bytes = part->elements * handle_type_bytes(array->type);
-    if (bytes > 0 && posix_memalign(&part->data, ALIGNMENT_BYTES, bytes) != 0) {
-        part->data = NULL;
+    if (bytes > 0 && !(part->data = pages_allocate(bytes))) {
         return error_set(&ow->error, ONWARD_ERR_MEMORY,
                          "no memory for the %" PRIu64 " bytes of the part of '%s'", bytes,
                          array->name);
@@ -224,8 +222,37 @@ void shards_commit(struct onward *ow)
             take_incoming(ow, i);
 }
 
+void shards_set_aside(struct onward *ow)
+{
+    for (uint32_t i = 0; i < ow->array_count; i++)
+        if (ow->arrays[i].sharded) {
+            struct protected_array *array = &ow->state->protected[i];
+            drop(&array->aside);
+            array->aside = array->held;
+            array->held = NULL;
+        }
+}
+
+void shards_take_back(struct onward *ow)
+{
+    shards_drop(ow);
+    for (uint32_t i = 0; i < ow->array_count; i++) {
+        struct protected_array *array = &ow->state->protected[i];
+        array->incoming = array->aside;
+        array->aside = NULL;
+    }
+    shards_commit(ow);
+}
+
+void shards_drop_aside(struct onward *ow)
+{
+    for (uint32_t i = 0; i < ow->array_count; i++)
+        drop(&ow->state->protected[i].aside);
+}
+
 void shards_free_held(struct onward *ow)
 {
+    shards_drop_aside(ow);
     shards_drop(ow);
     shards_commit(ow);
 }

@@ -37,6 +37,10 @@ void shards_want(const struct onward *ow, uint32_t index, struct checkpoint_arra
  * shards_drop discards the incoming parts instead. */
 void shards_commit(struct onward *ow);
 void shards_drop(struct onward *ow);
+/* These keep the held parts while the worker holds others, and make them the held ones again. */
+void shards_set_aside(struct onward *ow);
+void shards_take_back(struct onward *ow);
+void shards_drop_aside(struct onward *ow);
 /* Leaves the read-only arrays alone. */
 void shards_free_held(struct onward *ow);
 /* Frees one array's held part, and then allocates another. Errors as for shards_lay_out. */

@@ -7,6 +7,7 @@
 #include "runtime/state/own_state.h"
 #include "runtime/state/read_only.h"
 #include "runtime/state/slots.h"
+#include "runtime/state/snapshot_files.h"
 
 struct array_part; /* shards.h */
 struct refusal;    /* refusals.h */
@@ -25,6 +26,7 @@ struct protected_array {
     onward_layout *layout; /* of a sharded array; see shards.h */
     void *context;         /* passed to layout */
     struct array_part *held, *incoming; /* what this worker holds, and what a change lays out */
+    struct array_part *aside;           /* see shards_set_aside */
 };
 
 /* Only files in this folder use this struct. Each nested struct is private to the module that
@@ -35,6 +37,7 @@ struct state {
     struct slots slots;
     struct held held;
     struct unread unread;
+    struct snapshot_files files; /* copies_files.h */
     struct copies copies;
     struct own_state own;
     struct read_only read_only;

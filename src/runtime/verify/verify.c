@@ -100,7 +100,7 @@ static bool has_lost_member(const struct seats *seats)
     return false;
 }
 
-/* A proof moves all shards twice more, and each worker builds its grid and loads its data again. A
+/* A proof moves all shards once more, and each worker builds its grid and loads its data again. A
  * task that only grows is spared that. */
 bool verify_needs_proof(const struct onward *ow)
 {
@@ -224,8 +224,8 @@ static enum verify_way end_agreed(struct onward *ow, int64_t sum_ns)
         verify_trial_leave(ow);
     if (!doubles)
         verify_drop_shards(ow);
-    if (!verify_return_shards(ow, verdict_plan(&verify->trial.core, verify->trial.pass).turn))
-        return verify_fail(ow);
+    if (verify->trial.pass > 0) /* All passes have the same bits, so no shard has to return. */
+        shards_take_back(ow);
     int64_t begin_ns = clock_ns();
     if (verify->copy.bytes)
         verify_keep(ow, sum);

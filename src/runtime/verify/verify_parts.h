@@ -127,8 +127,6 @@ void verify_keep(struct onward *ow, int64_t sum);
  * places after its usual one. With sharded state the call is collective, and returns false if a
  * member was lost or memory is short. */
 bool verify_go_back(struct onward *ow, uint32_t turn);
-/* Returns the shards of such a turn to their usual workers. Collective; fails as verify_go_back. */
-bool verify_return_shards(struct onward *ow, uint32_t turn);
 /* Frees the copy of sharded state, which is needed only during a doubled step. */
 void verify_drop_shards(struct onward *ow);
 /* Fills in a checksum for each array. Returns a combined checksum from 1 to 2^63 - 1. */

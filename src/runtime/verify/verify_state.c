@@ -24,7 +24,7 @@ bool verify_reserve(struct onward *ow)
     uint64_t bytes = state_bytes(ow);
     if (copy->bytes)
         return true;
-    /* A shard that returns from its neighbour arrives beside the copy and the held part. */
+    /* A neighbour's shard arrives beside the copy and the result of the first pass. */
     if ((shards_any(ow) ? 2 * bytes : bytes) < state_room(ow))
         copy->bytes = pages_allocate(bytes > 0 ? bytes : 1); /* a worker's parts may be empty */
     copy->size = bytes;
@@ -101,18 +101,6 @@ bool verify_go_back(struct onward *ow, uint32_t turn)
             memcpy(slots_incoming(ow, i), from, copy->array_bytes[i]);
     ow->complete_step = copy->step;
     slots_commit(ow);
-    shards_commit(ow);
-    return is_fine;
-}
-
-bool verify_return_shards(struct onward *ow, uint32_t turn)
-{
-    if (!shards_any(ow) || turn == 0)
-        return true;
-    bool is_fine = shards_lay_out(ow, rank_after(ow, 0), ow->verify->home.size) == ONWARD_OK;
-    for (uint32_t i = 0; i < ow->array_count && is_fine; i++)
-        if (ow->arrays[i].sharded)
-            is_fine = pass_on(ow, i, -(int)turn, ow->arrays[i].data, shards_held_bytes(ow, i));
     shards_commit(ow);
     return is_fine;
 }

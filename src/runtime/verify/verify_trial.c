@@ -25,6 +25,7 @@ void verify_trial_reset(struct onward *ow)
         free(trial->values[i]);
         trial->values[i] = NULL;
     }
+    shards_drop_aside(ow);
     free(trial->contributions);
     free(trial->core.opinions);
     trial->contributions = NULL;
@@ -105,6 +106,8 @@ enum verify_way verify_trial_repeat(struct onward *ow)
     fault_at_phase(ow, INJECT_PHASE_REPEAT);
     if (ow->complete_step > verify->reached_step && !trial->core.is_proof)
         verify->reached_step = ow->complete_step;
+    if (trial->pass == 1)
+        shards_set_aside(ow);
     if (rank >= 0 && !verify_go_back(ow, lineup.turn))
         return verify_fail(ow);
     if (rank >= 0)

@@ -107,8 +107,8 @@ int copy_show(const struct saved_place *place, const struct copy_id *id, const c
 }
 
 int copy_adopt(const struct saved_place *place, const struct copy_id *id,
-               const struct checkpoint_array *array, const struct image_place *file,
-               uint64_t *bytes, struct error *error)
+               const struct checkpoint_array *arrays, uint32_t array_count,
+               const struct image_place *file, uint64_t *bytes, struct error *error)
 {
     H5_QUIET;
     char directory[PATH_MAX], path[PATH_MAX], sum[SUMMED_SUM_BYTES];
@@ -121,7 +121,8 @@ int copy_adopt(const struct saved_place *place, const struct copy_id *id,
         code = image_open(&image, IMAGE_BLOCKS, error);
     if (code != ONWARD_OK)
         return code;
-    code = checkpoint_fill_shard(&image, &whole, array, 1, id->shard, id->shard_count, error);
+    code = checkpoint_fill_shard(&image, &whole, arrays, array_count, id->shard, id->shard_count,
+                                 error);
     if (code == ONWARD_OK)
         code = image_complete(&image, file, bytes, sum, error);
     image_close(&image);

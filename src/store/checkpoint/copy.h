@@ -29,11 +29,11 @@ int copy_write(const struct saved_place *place, const struct copy_id *id,
 int copy_write_in(const struct saved_place *place, const struct saved_place *home,
                   const struct copy_id *id, const struct checkpoint_array *arrays,
                   uint32_t array_count, uint64_t *bytes, struct error *error);
-/* The same for a file that has the bytes of the only array already (checkpoint_adopt_shard). The
- * file lies in the place or on the local disk, and keeps its name beside the copy's. */
+/* The same for an open file, which may have the bytes of the only array already. The file lies in
+ * the place or on the local disk, and keeps its name beside the copy's. */
 int copy_adopt(const struct saved_place *place, const struct copy_id *id,
-               const struct checkpoint_array *array, const struct image_place *file,
-               uint64_t *bytes, struct error *error);
+               const struct checkpoint_array *arrays, uint32_t array_count,
+               const struct image_place *file, uint64_t *bytes, struct error *error);
 /* Lets the place show the copy at `path`, unless that is its path in the place. */
 int copy_show(const struct saved_place *place, const struct copy_id *id, const char *path,
               struct error *error);

@@ -35,7 +35,7 @@ enum saved_level {
     SAVED_MARK = 1 << 5,
     SAVED_FOLDER = 1 << 6,
     SAVED_PIECE = 1 << 7,    /* any name: ask for this level only inside a folder */
-    SAVED_SNAPSHOT = 1 << 9, /* A script writes into it. Its shard is a hard link to it. */
+    SAVED_SNAPSHOT = 1 << 9, /* A rank writes into it. Its shard is a hard link to it. */
     SAVED_COPIES = SAVED_SHARD | SAVED_PARTNER,
     SAVED_ON_HOST = SAVED_SLOTS | SAVED_COPIES | SAVED_TRACE | SAVED_SNAPSHOT,
     SAVED_UNFINISHED = 1 << 8 /* no level: adds the unfinished files of the levels to a list */

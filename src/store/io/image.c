@@ -282,7 +282,7 @@ static int pass_file(struct image *image, struct pass *pass, uint64_t bytes, str
         if (region->offset < at || region->bytes > bytes - region->offset)
             return error_set(error, ONWARD_ERR_IO, "%s: its layout is not usable", pass->path);
         int code = pass_gap(pass, image->memory_fd, at, region->offset, error);
-        if (code == ONWARD_OK && region->data && pass->sums && !image->is_behind && !image->place)
+        if (code == ONWARD_OK && region->data && pass->sums && !image->is_behind && !pass->placed)
             block_sums_expect(pass->sums, region->data, region->bytes);
         if (code == ONWARD_OK && region->data)
             code = pass_bytes(pass, region->data, region->bytes, region->offset, error);
@@ -346,7 +346,7 @@ static int write_image(struct image *image, int fd, const char *path, uint64_t *
     bool is_sealed = image->guard == IMAGE_SEALED, has_blocks = image->guard == IMAGE_BLOCKS;
     struct pass pass = {.fd = fd, .path = path, .buffer = malloc(PIECE_BYTES), .stop = image->stop};
     pass.piece_bytes = file_is_in_memory(fd) ? PIECE_BYTES : DISK_PIECE_BYTES;
-    pass.placed = image->place ? image->regions[0].data : NULL;
+    pass.placed = image->place && image->place->offset > 0 ? image->regions[0].data : NULL;
     int code = ONWARD_ERR_MEMORY;
     if (is_sealed && (pass.hash = XXH3_createState()))
         XXH3_128bits_reset(pass.hash);
@@ -372,7 +372,8 @@ int image_store(struct image *image, int fd, const char *path, struct error *err
 int image_complete(struct image *image, const struct image_place *place, uint64_t *bytes, char *sum,
                    struct error *error)
 {
-    if (image->region_count != 1 || image->regions[0].offset != place->offset)
+    if (place->offset > 0 &&
+        (image->region_count != 1 || image->regions[0].offset != place->offset))
         return error_set(error, ONWARD_ERR_ARGUMENT, "%s: expected one dataset at byte %" PRIu64,
                          place->path, place->offset);
     image->place = place;

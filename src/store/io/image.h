@@ -90,9 +90,9 @@ int image_save(struct image *image, const char *path, uint64_t *bytes, char *sum
  * datasets. `path` is used only in error messages. */
 int image_store(struct image *image, int fd, const char *path, struct error *error);
 
-/* Writes all of an IMAGE_BLOCKS image but those data, and cuts the file to its length. `bytes` and
- * `sum` receive the results of block_sums_write. Returns ONWARD_ERR_ARGUMENT, and writes nothing,
- * if the dataset has another offset. */
+/* Writes all of an IMAGE_BLOCKS image but the data that the file has, and cuts the file to its
+ * length. `bytes` and `sum` receive the results of block_sums_write. Returns ONWARD_ERR_ARGUMENT,
+ * and writes nothing, if the dataset has another offset. */
 int image_complete(struct image *image, const struct image_place *place, uint64_t *bytes, char *sum,
                    struct error *error);
 

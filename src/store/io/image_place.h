@@ -1,4 +1,4 @@
-/* image_place.h - a file that has the data of an image's only dataset already; see image.h. */
+/* image_place.h - an open file for an image, which may have its only dataset's data already. */
 #ifndef STORE_IMAGE_PLACE_H
 #define STORE_IMAGE_PLACE_H
 
@@ -7,7 +7,7 @@
 struct image_place {
     int fd;
     const char *path;
-    uint64_t offset;      /* of those data */
+    uint64_t offset;      /* of those data; 0: the file has none */
     uint64_t least_bytes; /* The file keeps so many bytes, because a device has pinned them. */
 };
 

@@ -1,5 +1,8 @@
 /* snapshot_files.c - see snapshot_files.h. */
-#include "fixed_ranks/member/snapshot_files.h"
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE 1 /* fallocate */
+#endif
+#include "runtime/state/snapshot_files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,11 +12,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/pages.h"
 #include "runtime/state/host_room.h"
-#include "runtime/worker/worker_checkpoint.h"
 #include "store/io/file.h"
 
-enum { PAGE_BYTES = 4096 };
+enum { WINDOW_BYTES = 4 << 20 };
 /* A state that grows a little with each copy is not mapped and pinned again each time. */
 enum { SLACK_DIVISOR = 128, LEAST_SLACK_BYTES = 1 << 16, MOST_SLACK_BYTES = 16 << 20 };
 
@@ -60,7 +63,8 @@ uint32_t snapshot_files_count(const struct snapshot_files *files, enum storage_t
 static bool is_free(const struct snapshot_files *files, struct snapshot_file *file, bool waits)
 {
     struct stat status;
-    struct run_flight saving = worker_shared_flight(files->ow);
+    struct run_flight saving =
+        files->get_saving ? files->get_saving(files->ow) : (struct run_flight){0};
     if (file->is_preparing && (waits || background_is_done(&file->preparing))) {
         background_end(&file->preparing);
         file->is_preparing = false;
@@ -105,18 +109,28 @@ static bool map(struct snapshot_file *file, uint64_t bytes)
 
 /* The kernel takes several times as long for a new page as the script for filling it. If there is
  * no room, the script's own attempt says so. The task has no copy meanwhile, so this thread must
- * not starve on busy cores. */
+ * not starve on busy cores. Mapped pages count towards the peak of the process, which the room for
+ * copies goes by. So a file that the caller only writes is mapped a window at a time. */
 static void prepare(void *argument)
 {
     struct snapshot_file *file = argument;
     if (fallocate(file->fd, 0, 0, (off_t)file->prepared_bytes) != 0 ||
-        !map(file, file->prepared_bytes))
+        (file->is_read && !map(file, file->prepared_bytes)))
         return;
-    for (uint64_t at = 0; at < file->mapped_bytes; at += PAGE_BYTES)
-        ((volatile char *)file->bytes)[at] = 0;
+    for (uint64_t at = 0; at < file->prepared_bytes && !file->is_given_up; at += WINDOW_BYTES) {
+        uint64_t left = file->prepared_bytes - at, size = left < WINDOW_BYTES ? left : WINDOW_BYTES;
+        char *window = file->is_read
+                           ? file->bytes + at
+                           : mmap(NULL, size, PROT_WRITE, MAP_SHARED, file->fd, (off_t)at);
+        if (window == MAP_FAILED)
+            return;
+        pages_touch(window, size);
+        if (!file->is_read)
+            munmap(window, size);
+    }
 }
 
-bool snapshot_file_prepare(struct snapshot_file *file, uint64_t bytes)
+bool snapshot_file_prepare(struct snapshot_file *file, uint64_t bytes, bool reads)
 {
     uint64_t slack =
         bytes / SLACK_DIVISOR < MOST_SLACK_BYTES ? bytes / SLACK_DIVISOR : MOST_SLACK_BYTES;
@@ -124,6 +138,7 @@ bool snapshot_file_prepare(struct snapshot_file *file, uint64_t bytes)
         return true;
     file->prepared_bytes = bytes + slack + LEAST_SLACK_BYTES;
     file->is_offered = false;
+    file->is_read = reads;
     file->is_preparing =
         background_begin(&file->preparing, BACKGROUND_NORMAL, prepare, file, NULL) == ONWARD_OK;
     return !file->is_preparing;
@@ -162,6 +177,22 @@ struct snapshot_file *snapshot_files_add(struct snapshot_files *files, enum stor
     }
     file->is_in_memory = file_is_in_memory(file->fd);
     return file;
+}
+
+void snapshot_files_forget(struct snapshot_files *files)
+{
+    snapshot_files_close(files);
+    for (struct snapshot_file *file = files->list; file < files->list + SNAPSHOT_MOST_FILES;
+         file++) {
+        if (!file->path[0])
+            continue;
+        file->is_given_up = true;
+        if (file->is_preparing)
+            background_end(&file->preparing);
+        unmap(file);
+        close(file->fd);
+        *file = (struct snapshot_file){.fd = -1};
+    }
 }
 
 /* Cutting a file frees its pages at once, although the script still maps them. A file that has lost
