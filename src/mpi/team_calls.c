@@ -4,9 +4,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
+
 /* MPI counts in an int. A collective call advances by one round in each test, so some tests precede
  * each pause. */
-enum { PIECE_BYTES = 1 << 30, TESTS_IN_A_ROW = 4, TRANSFER_TAG = 7 };
+enum { PIECE_BYTES = 1 << 30, TESTS_IN_A_ROW = 4, TRANSFER_TAG = 7, BRIEF_PAUSE_NS = 100000 };
+
+bool team_pause_briefly(void *context, uint32_t turn)
+{
+    (void)context;
+    (void)turn;
+    sleep_ns(BRIEF_PAUSE_NS);
+    return true;
+}
 
 static bool await(const struct team *team, MPI_Request *request, uint32_t tests_in_a_row)
 {

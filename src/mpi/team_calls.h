@@ -16,6 +16,9 @@ struct team {
     void *context;
 };
 
+/* A pause that never gives up. It suits a change of the lineup, whose watchdog bounds the wait. */
+bool team_pause_briefly(void *context, uint32_t turn);
+
 struct team_transfer {
     int peer;
     bool sends;

@@ -239,7 +239,7 @@ static int bring_kept(struct onward *ow, const struct pass *pass)
     return code;
 }
 
-static int bring_shards(struct onward *ow, struct pass *pass)
+static int bring_from_source(struct onward *ow, struct pass *pass)
 {
     if (pass->opening.source != SOURCE_CHECKPOINT)
         return bring_copies(ow, pass);
@@ -250,7 +250,7 @@ static int bring_shards(struct onward *ow, struct pass *pass)
 static int bring_in_rounds(struct onward *ow, struct pass *pass)
 {
     if (own_state_begin_first_round(ow, pass->opening.state_bytes)) {
-        int code = bring_shards(ow, pass);
+        int code = bring_from_source(ow, pass);
         if (code != ONWARD_OK)
             return code;
         own_state_end_first_round(
@@ -261,7 +261,7 @@ static int bring_in_rounds(struct onward *ow, struct pass *pass)
                                      .is_restored = true,
                                      .lacks_parts = pass->flags != FLAGS_ALL});
     }
-    return bring_shards(ow, pass);
+    return bring_from_source(ow, pass);
 }
 
 int change_bring_state(struct onward *ow, struct pass *pass)

@@ -18,8 +18,6 @@
 #include "store/io/file.h"
 #include "store/rundir/rundir_completion.h"
 
-enum { EARLY_PAUSE_NS = 1000000 };
-
 /* ---- the messages ---- */
 
 static int write_preamble(const struct rank *rank, int *fd, struct error *error)
@@ -179,15 +177,6 @@ static bool begin(struct member *member, const struct own_lineup *lineup, const 
 
 /* ---- while the state travels ---- */
 
-/* The change's watchdog bounds the wait. */
-static bool pause_in_change(void *context, uint32_t turn)
-{
-    (void)context;
-    (void)turn;
-    sleep_ns(EARLY_PAUSE_NS);
-    return true;
-}
-
 /* After an error the member's own thread tries again, and reports it. */
 static void greet_meanwhile(void *context)
 {
@@ -200,7 +189,7 @@ static void greet_meanwhile(void *context)
 void rank_start_early(void *context, const struct own_lineup *lineup)
 {
     struct member *member = context;
-    const struct team team = {lineup->comm, pause_in_change, NULL};
+    const struct team team = {lineup->comm, team_pause_briefly, NULL};
     add_ranks(member);
     int64_t objects = lineup->lacks_parts || member->retries.awaits_state ||
                       !place(member, lineup, &(struct rank_order){0}) ||

@@ -21,10 +21,10 @@
 #include "runtime/state/state.h"
 #include "store/checkpoint/slab.h"
 
-enum { PAUSE_NS = 100000, NO_PEER = -1 };
+enum { NO_PEER = -1 };
 
 /* A part that this member sends, receives, or takes from a copy on its host. */
-struct passage {
+struct delivery {
     struct copy_id id;
     int peer;              /* in the candidate */
     struct own_part *part; /* NULL: this member sends */
@@ -36,20 +36,20 @@ struct passage {
     struct error error;
 };
 
-struct passages {
+struct deliveries {
     struct onward *ow;
-    struct passage *list;
-    struct team_transfer *transfers; /* two for each passage */
+    struct delivery *list;
+    struct team_transfer *transfers; /* two for each delivery */
     uint32_t count;
-    int (*stage)(struct onward *ow, struct passage *passage);
+    int (*stage)(struct onward *ow, struct delivery *delivery);
 };
 
-static bool receives(const struct passage *passage)
+static bool receives(const struct delivery *delivery)
 {
-    return passage->part && passage->peer != NO_PEER;
+    return delivery->part && delivery->peer != NO_PEER;
 }
 
-static void list_passages(struct passages *all, const struct copies_plan *plan)
+static void list_deliveries(struct deliveries *all, const struct copies_plan *plan)
 {
     for (uint32_t shard = 0; shard < plan->state.shard_count; shard++) {
         struct own_part *part = plan->lineup_rank >= 0 ? own_state_find(all->ow, shard) : NULL;
@@ -61,115 +61,115 @@ static void list_passages(struct passages *all, const struct copies_plan *plan)
         bool is_near = copies_plan_shares_host(plan, holder, worker);
         if (!part && is_near)
             continue;
-        struct passage *passage = &all->list[all->count++];
-        *passage = (struct passage){.id = plan->state,
-                                    .peer = is_near ? NO_PEER
-                                            : part  ? holder
-                                                    : worker,
-                                    .part = part};
-        passage->id.shard = shard;
+        struct delivery *delivery = &all->list[all->count++];
+        *delivery = (struct delivery){.id = plan->state,
+                                      .peer = is_near ? NO_PEER
+                                              : part  ? holder
+                                                      : worker,
+                                      .part = part};
+        delivery->id.shard = shard;
     }
 }
 
 /* ---- the stages ---- */
 
-static int measure(struct onward *ow, struct passage *passage)
+static int measure(struct onward *ow, struct delivery *delivery)
 {
     struct saved_place place = handle_place(ow);
-    if (receives(passage) || passage->source)
+    if (receives(delivery) || delivery->source)
         return ONWARD_OK;
-    int code = copy_open(&place, &passage->id, 1, &passage->source, &passage->error);
+    int code = copy_open(&place, &delivery->id, 1, &delivery->source, &delivery->error);
     return code == ONWARD_OK
-               ? copy_measure(passage->source, ow->arrays, &passage->length, &passage->error)
+               ? copy_measure(delivery->source, ow->arrays, &delivery->length, &delivery->error)
                : code;
 }
 
-static int read_beginning(const struct onward *ow, struct passage *passage, uint64_t bytes,
+static int read_beginning(const struct onward *ow, struct delivery *delivery, uint64_t bytes,
                           void *data)
 {
     struct checkpoint_array array = ow->arrays[0];
-    const struct onward_slab whole = slab_whole(1, &passage->length),
-                             wanted = slab_rows(1, &passage->length, 0, bytes);
+    const struct onward_slab whole = slab_whole(1, &delivery->length),
+                             wanted = slab_rows(1, &delivery->length, 0, bytes);
     uint64_t got = 0;
-    array.dims[0] = passage->length;
-    return copy_read(passage->source, &array, 0, &whole, &wanted, data, &got, &passage->error);
+    array.dims[0] = delivery->length;
+    return copy_read(delivery->source, &array, 0, &whole, &wanted, data, &got, &delivery->error);
 }
 
 /* A first round verifies only the bytes that it sends. */
-static int prepare_sending(const struct onward *ow, struct passage *passage, uint64_t bytes)
+static int prepare_sending(const struct onward *ow, struct delivery *delivery, uint64_t bytes)
 {
     int fd = -1;
-    bool is_whole = bytes == passage->length;
-    int code = is_whole ? copy_locate(passage->source, ow->arrays, bytes, &fd, &passage->offset,
-                                      &passage->error)
+    bool is_whole = bytes == delivery->length;
+    int code = is_whole ? copy_locate(delivery->source, ow->arrays, bytes, &fd, &delivery->offset,
+                                      &delivery->error)
                         : ONWARD_OK;
     if (code != ONWARD_OK)
         return code;
-    if (!passage->mapping) {
-        passage->mapped_bytes = passage->offset + bytes;
-        char *mapping = is_whole ? mmap(NULL, passage->mapped_bytes, PROT_READ, MAP_SHARED, fd, 0)
+    if (!delivery->mapping) {
+        delivery->mapped_bytes = delivery->offset + bytes;
+        char *mapping = is_whole ? mmap(NULL, delivery->mapped_bytes, PROT_READ, MAP_SHARED, fd, 0)
                                  : mmap(NULL, bytes, PROT_READ | PROT_WRITE,
                                         MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
         if (mapping == MAP_FAILED)
-            return error_set_errno(&passage->error, ONWARD_ERR_MEMORY, errno, "the copy of rank %u",
-                                   passage->id.shard);
-        passage->mapping = mapping;
+            return error_set_errno(&delivery->error, ONWARD_ERR_MEMORY, errno,
+                                   "the copy of rank %u", delivery->id.shard);
+        delivery->mapping = mapping;
     }
-    return is_whole ? ONWARD_OK : read_beginning(ow, passage, bytes, passage->mapping);
+    return is_whole ? ONWARD_OK : read_beginning(ow, delivery, bytes, delivery->mapping);
 }
 
 /* A script reads its state from the copy itself, which takes no further memory. */
-static bool map_near(const struct onward *ow, struct passage *passage)
+static bool map_near(const struct onward *ow, struct delivery *delivery)
 {
     struct error error;
     int fd = -1;
     uint64_t offset = 0;
-    return copy_locate(passage->source, ow->arrays, passage->length, &fd, &offset, &error) ==
+    return copy_locate(delivery->source, ow->arrays, delivery->length, &fd, &offset, &error) ==
                ONWARD_OK &&
            offset % sizeof(uint64_t) == 0 &&
-           own_state_map(passage->part, fd, offset, passage->length, &error) == ONWARD_OK;
+           own_state_map(delivery->part, fd, offset, delivery->length, &error) == ONWARD_OK;
 }
 
-static int prepare(struct onward *ow, struct passage *passage)
+static int prepare(struct onward *ow, struct delivery *delivery)
 {
-    uint64_t bytes = own_state_round_bytes(ow, passage->length);
+    uint64_t bytes = own_state_round_bytes(ow, delivery->length);
     if (bytes == 0)
         return ONWARD_OK;
-    if (!passage->part)
-        return prepare_sending(ow, passage, bytes);
-    if (!receives(passage) && own_state_loan(ow) && bytes == passage->length &&
-        map_near(ow, passage))
+    if (!delivery->part)
+        return prepare_sending(ow, delivery, bytes);
+    if (!receives(delivery) && own_state_loan(ow) && bytes == delivery->length &&
+        map_near(ow, delivery))
         return ONWARD_OK;
-    if (own_state_expect(ow, passage->part, bytes, &passage->error) != ONWARD_OK)
-        return passage->error.code =
+    if (own_state_expect(ow, delivery->part, bytes, &delivery->error) != ONWARD_OK)
+        return delivery->error.code =
                    ONWARD_ERR_INPUT; /* A further pass would lack the memory too. */
-    return receives(passage) ? ONWARD_OK
-                             : read_beginning(ow, passage, bytes, passage->part->incoming);
+    return receives(delivery) ? ONWARD_OK
+                              : read_beginning(ow, delivery, bytes, delivery->part->incoming);
 }
 
 /* One bad copy must not keep the others from their stage, since their peers wait. */
 static int take_stage(void *context, uint32_t index, struct error *error)
 {
-    const struct passages *all = context;
-    struct passage *passage = &all->list[index];
+    const struct deliveries *all = context;
+    struct delivery *delivery = &all->list[index];
     (void)error;
-    if (passage->error.code != ONWARD_OK)
+    if (delivery->error.code != ONWARD_OK)
         return ONWARD_OK;
-    int code = all->stage(all->ow, passage);
+    int code = all->stage(all->ow, delivery);
     if (code == ONWARD_ERR_IO) {
         handle_await_disk();
-        copy_close(passage->source);
-        passage->source = NULL;
-        code = measure(all->ow, passage);
-        code = code == ONWARD_OK ? all->stage(all->ow, passage) : code;
+        copy_close(delivery->source);
+        delivery->source = NULL;
+        code = measure(all->ow, delivery);
+        code = code == ONWARD_OK ? all->stage(all->ow, delivery) : code;
     }
-    passage->error.code = code;
-    passage->length = code == ONWARD_OK ? passage->length : 0;
-    passage->is_ready = passage->length > 0;
+    delivery->error.code = code;
+    delivery->length = code == ONWARD_OK ? delivery->length : 0;
+    delivery->is_ready = delivery->length > 0;
     return ONWARD_OK;
 }
 
-static void run_stage(struct passages *all, int (*stage)(struct onward *, struct passage *))
+static void run_stage(struct deliveries *all, int (*stage)(struct onward *, struct delivery *))
 {
     all->stage = stage;
     own_state_share_out(all->count, take_stage, all, NULL);
@@ -177,23 +177,14 @@ static void run_stage(struct passages *all, int (*stage)(struct onward *, struct
 
 /* ---- the messages ---- */
 
-/* The change's watchdog bounds the wait. */
-static bool pause_briefly(void *context, uint32_t turn)
-{
-    (void)context;
-    (void)turn;
-    sleep_ns(PAUSE_NS);
-    return true;
-}
-
 enum content { LENGTH, READINESS, BYTES };
 
-static bool exchange(struct passages *all, enum content content)
+static bool exchange(struct deliveries *all, enum content content)
 {
-    const struct team members = {transport_candidate_members(all->ow->transport), pause_briefly,
-                                 NULL};
+    const struct team members = {transport_candidate_members(all->ow->transport),
+                                 team_pause_briefly, NULL};
     struct team_transfer *next = all->transfers;
-    for (struct passage *each = all->list; each < all->list + all->count; each++) {
+    for (struct delivery *each = all->list; each < all->list + all->count; each++) {
         bool sends = !each->part;
         if (each->peer == NO_PEER)
             continue;
@@ -213,7 +204,7 @@ static bool exchange(struct passages *all, enum content content)
     return team_exchange(&members, all->transfers, (size_t)(next - all->transfers));
 }
 
-static bool bring_all(struct passages *all)
+static bool bring_all(struct deliveries *all)
 {
     run_stage(all, measure);
     if (!exchange(all, LENGTH))
@@ -234,14 +225,14 @@ int copies_bring_own(struct onward *ow, const struct copies_plan *plan)
                          ranks);
     for (uint32_t shard = 0; shard < ranks; shard++)
         most += plan->holders[shard] == plan->rank;
-    struct passages all = {.ow = ow,
-                           .list = calloc(most + 1, sizeof *all.list),
-                           .transfers = calloc(2 * most + 1, sizeof *all.transfers)};
+    struct deliveries all = {.ow = ow,
+                             .list = calloc(most + 1, sizeof *all.list),
+                             .transfers = calloc(2 * most + 1, sizeof *all.transfers)};
     if (all.list && all.transfers)
-        list_passages(&all, plan);
+        list_deliveries(&all, plan);
     bool is_done = all.list && all.transfers && bring_all(&all);
     for (uint32_t i = 0; i < all.count; i++) {
-        struct passage *each = &all.list[i];
+        struct delivery *each = &all.list[i];
         copy_close(each->source);
         if (each->mapping && is_done) /* Otherwise MPI may still read it. */
             munmap(each->mapping, each->mapped_bytes);
