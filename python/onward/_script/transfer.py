@@ -76,7 +76,7 @@ class Transfer:
         self.once_ns = 0  # It has spent so long on work that later snapshots into its file are spared.
         self.waited_ns = 0  # A GPU has stood still for so long, which the host's clock does not show.
         self._start, self._snapshot = start, start.snapshot
-        self.background = Background()  # Its jobs end before the next snapshot begins.
+        self.background = Background()  # All jobs end before the next snapshot begins.
         self._start.member.take_file = self._prepare
         self._device: Any = None  # a GPU that has had a part of the state
         self._may_overlap = True
