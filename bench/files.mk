@@ -74,7 +74,7 @@ EXTRA_DIST += bench/bare.sh bench/members bench/restore-lab bench/scale bench/sc
 # A lost host with a large state; see doc/users/reference/bench.md. It needs root, scripts/setup-pypi and 20 GB of memory.
 bench-sizes: all bench-sized bench-sized-block
 	@echo '| program | state, MB | ranks of a host | link, Mbit/s | pause, s | plain start | bare transfer | lost steps | steps in a transfer | longest step, s | plain | peak memory, MB | plain |'
-	@for kind in script block sharded; do for mb in 300 3000; do for ranks in 1 4; do for mbit in 1000 ''; do \
+	@for kind in script step-block block sharded; do for mb in 300 3000; do for ranks in 1 4; do for mbit in 1000 ''; do \
 		builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/sizes-lab $$kind $$mb $$ranks $$mbit || exit; done; done; done; done
 EXTRA_DIST += bench/scripts_sized.py bench/sizes-lab
 
