@@ -532,6 +532,7 @@ static int choose_mpirun(const struct launch_options *options, const struct task
     paths->command = (struct command_settings){
         .is_root = geteuid() == 0,
         .is_plain = is_plain,
+        .saves_ranks = task_kind_of(record)->saves_ranks,
         .restarts = task_record_has_fixed_ranks(record) ||
                     (record->recovery && !strcmp(record->recovery, "restart")),
         .in_allocation = batch_now() != NULL};

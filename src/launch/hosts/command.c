@@ -395,6 +395,11 @@ static void add_open_mpi(struct list *list, const struct command_settings *setti
         add_parameter(list, "state_base_recoverable", "1");
         add_parameter(list, "state_base_notify_errors", "1");
     }
+    /* Each restore waits for these members, and libfabric looks for a device for a second. */
+    if (settings->needs_only_tcp && !settings->is_plain) {
+        add_default(list, "--mca", "pml", "ob1");
+        add_default(list, "--mca", "btl", "^ofi,uct");
+    }
     if (settings->session)
         add_parameter(list, list->dialect->session, settings->session);
     if (settings->in_allocation)

@@ -45,8 +45,10 @@ struct command_settings {
     bool is_root;
     bool is_plain; /* the program does not use libonward: no controller, no fault tolerance */
     bool restarts; /* Each loss restarts mpirun, so fault tolerance is off and any network works. */
-    bool has_relays;    /* The ranks are relays, whose programs wait during each start. */
-    bool in_allocation; /* mpirun runs in a batch job, and must ignore the job's hosts. */
+    bool saves_ranks;    /* The ranks are the members beside a script or a job step. */
+    bool needs_only_tcp; /* Such members run where the launcher sees no fast network. */
+    bool has_relays;     /* The ranks are relays, whose programs wait during each start. */
+    bool in_allocation;  /* mpirun runs in a batch job, and must ignore the job's hosts. */
     const char *const *mpirun_arguments; /* passed on unchanged; may be NULL if there are none */
     uint32_t mpirun_argument_count;
     /* This is the path of onward-rank for a program that uses libonward. It is NULL if `program`

@@ -54,6 +54,8 @@ int mpirun_choose(struct mpirun_choice *choice, enum mpirun_user user,
                          choice->path);
     command->guard = command->dialect->is_hydra ? NULL : find_guard(choice->guard);
     network_find("/sys/class", devices, sizeof devices);
+    command->needs_only_tcp =
+        command->saves_ranks && !*devices && !getenv("OMPI_MCA_btl") && !getenv("OMPI_MCA_pml");
     /* The question takes 0.2 s, so it is left out where nothing suggests UCX. */
     if (command_recovers_in_place(command) && (*devices || getenv("OMPI_MCA_btl")))
         command->transports = network_choose_transports(choice->path);

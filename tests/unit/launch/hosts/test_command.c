@@ -57,6 +57,12 @@ START_TEST(builds_the_command)
     build(&settings, text, sizeof text);
     unsetenv("OMPI_MCA_btl_sm_backing_directory");
     ck_assert_ptr_null(strstr(text, UNIQUE));
+    settings.restarts = true;
+    build(&settings, text, sizeof text);
+    ck_assert_ptr_null(strstr(text, "--mca pml"));
+    settings.needs_only_tcp = true;
+    build(&settings, text, sizeof text);
+    ck_assert_ptr_nonnull(strstr(text, " --mca pml ob1 --mca btl ^ofi,uct "));
 }
 END_TEST
 
