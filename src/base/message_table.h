@@ -7,14 +7,14 @@
 /* clang-format off */
 
 /* who */
-ROW(WORKER, WARNING, "worker $1 (member $2, process $3 on host $4)", "rank $1 on host $4")
+ROW(WORKER, WARNING, "worker $1 (process $3 on host $4)", "rank $1 on host $4")
 ROW(WORKER_PROCESS, WARNING, "worker $1 (process $2 on host $3)", "rank $1 on host $3")
-ROW(WORKER_MEMBER, WARNING, "worker $1 (member $2, host $3)", "rank $1 on host $3")
-ROW(NEWCOMER, WARNING, "a spawned member$3 (process $1 on host $2)", "process $1 on host $2")
-ROW(MEMBER, WARNING, "member $1 (process $2 on host $3)", "onward's process $2 on host $3")
+ROW(WORKER_MEMBER, WARNING, "worker $1 (host $3)", "rank $1 on host $3")
+ROW(NEWCOMER, WARNING, "a spawned worker$3 (process $1 on host $2)", "process $1 on host $2")
+ROW(MEMBER, WARNING, "process $2 (no worker, on host $3)", "onward's process $2 on host $3")
 ROW(MPIRUN, WARNING, "mpirun (process $1 on host $2)", "onward's process $1 on host $2")
 ROW(A_WORKER, WARNING, "a worker", "a rank")
-ROW(A_MEMBER, WARNING, "a member", "a rank")
+ROW(A_MEMBER, WARNING, "a process", "a rank")
 ROW(WORKER_NOUN, WARNING, "worker", "rank")
 ROW(START_NOUN, WARNING, "incarnation", "start")
 
@@ -35,16 +35,16 @@ ROW(MPIRUN_LINGERS, WARNING, "all ranks ended, and mpirun did not",
 ROW(DAEMON_LOST, WARNING, "it lost its daemon on host $1", "they lost the connection to host $1")
 ROW(CONTROLLER_SILENT, WARNING, "the controller was silent for $1 s",
     "onward's own processes were silent for $1 s")
-ROW(NO_ANSWER_AT_OPEN, WARNING, "the controller did not answer as this member opened",
+ROW(NO_ANSWER_AT_OPEN, WARNING, "the controller did not answer as this process opened",
     "onward's own process did not answer")
 ROW(ALL_STUCK, WARNING, "no worker has come back from its step for $1 s$2",
     "no rank ended its step for $1 s$2")
 ROW(OTHERS_STUCK, WARNING, ", and another worker could not leave the discarded step", "")
-ROW(MEMBERS_MISSING, WARNING, "$1 of $2 members are missing, and none can be spawned",
+ROW(MEMBERS_MISSING, WARNING, "$1 of $2 processes are missing, and none can be spawned",
     "$1 of $2 ranks are missing")
 ROW(BELOW_MINIMUM, WARNING, "fewer workers are left than the minimum (--min)", "a rank was lost")
 ROW(NO_FAULT_TOLERANCE, WARNING,
-    "a member was lost, and MPI runs without fault tolerance: start with mpirun --with-ft ulfm",
+    "a process was lost, and MPI runs without fault tolerance: start with mpirun --with-ft ulfm",
     "a rank was lost")
 ROW(NO_LINEUP, WARNING, "the lineup could not be formed again in $1 passes: $2",
     "the ranks could not meet again: $2")
@@ -65,7 +65,7 @@ ROW(SLOTS_KEPT, WARNING,
     "host $1 keeps its $2 slots: with $3 there would be room for fewer workers than the minimum of $4 (--min)",
     "host $1 keeps its $2 slots: with $3 there would be no room for $4 ranks")
 ROW(SLOTS_CHANGED, WARNING,
-    "host $1 has $2 slots instead of $3 from the next start of mpirun on; until then its members stay, unless they are drained (onward drain)",
+    "host $1 has $2 slots instead of $3 from the next start of mpirun on; until then its processes stay, unless they are drained (onward drain)",
     "host $1 has $2 slots instead of $3 from the next restart on; until then its ranks stay, unless it is drained (onward drain)")
 ROW(NO_SPARE, WAIT, "no spare host is left, so the task saves step $1 and stops. A spare would keep it going", NULL)
 ROW(WAITING_FOR_SPARE, WAIT,
@@ -79,13 +79,13 @@ ROW(HOST_RENAMED, REMARK, "the command now has $1 for $2$3", NULL)
 ROW(HOST_UNCONFIRMED, LOG_ONLY, "onward: no answer from $1: what may be left of the task there was not ended", NULL)
 
 /* saved state */
-ROW(OTHER_BITS, WARNING, "$1$2: other members hold other bits of step $3",
+ROW(OTHER_BITS, WARNING, "$1$2: other processes hold other bits of step $3",
     "$1$2: other hosts hold other bits of step $3")
 ROW(STATE_ON_LOST_HOSTS, WARNING, "no worker that has the newest state is left",
     "no host that has the newest state is left")
 ROW(LOG_OF_WORKER, WARNING, "a worker's log", "a rank's output")
 ROW(CHECKPOINT_LATE, LOG_ONLY,
-    "the checkpoint of step $1 came too late for member $2; it is taken at a later step", NULL)
+    "the checkpoint of step $1 came too late for a worker; it is taken at a later step", NULL)
 ROW(STEPS_LOST, LOG_ONLY,
     "$1$2 complete steps are done again, from $3step $4: no copy of a newer state is left$5", NULL)
 ROW(DISK_BACK, NEWS, "$1 can be written again; for $2 s it could not be: $3", NULL)
@@ -95,15 +95,15 @@ ROW(RECIPE_GOES_ON, REMARK, "$1 goes on from $2$3$4", NULL)
 
 /* spawns, which never help fixed ranks */
 ROW(SPAWNS_REFUSED, LOG_ONLY,
-    "MPI has refused to spawn or to join a member several times in a row: it is asked more and more seldom, and members come when mpirun starts again", NULL)
+    "MPI has refused to spawn or to join a worker several times in a row: it is asked more and more seldom, and workers come when mpirun starts again", NULL)
 ROW(SPAWN_FAILED, LOG_ONLY, "spawn of $1 worker$2: $3", NULL)
 ROW(SPAWN_UNJOINED, LOG_ONLY, "$1 spawned workers $2", NULL)
-ROW(SPARE_MEMBERS, LOG_ONLY, "$1 members stay spare: there are fewer subtasks, or a lower --max, than workers", NULL)
+ROW(SPARE_MEMBERS, LOG_ONLY, "$1 processes stay spare: there are fewer subtasks, or a lower --max, than workers", NULL)
 
 /* the end */
 ROW(END_TIME, NEWS, "$1 s are left of the time limit, so the task saves its state and stops", NULL)
 ROW(SAVING_START, NEWS, "the task cannot go on: mpirun starts once more, so that its programs save their step",
     "the task cannot go on: onward saves the newest step")
-ROW(ALL_ENDED, WARNING, "all members ended in order", "all ranks ended in order")
+ROW(ALL_ENDED, WARNING, "all processes ended in order", "all ranks ended in order")
 ROW(NO_PROGRESS, WARNING, "no step was completed by several lineups in a row",
     "no step was completed in several starts in a row")

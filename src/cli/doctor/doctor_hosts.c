@@ -232,7 +232,7 @@ static void check_heartbeats(struct trip *trip, uint32_t usable)
     }
     doctor_check(
         trip->doctor, "heartbeats", false, beats && unheard == 0,
-        "let UDP through from the hosts to this one; a member that stops there is not found",
+        "let UDP through from the hosts to this one; a process that stops there is not found",
         "come from %u of %u hosts%s", usable - unheard, usable, names);
     beats_destroy(beats);
 }

@@ -35,15 +35,17 @@ void drill_describe(enum drill_kind kind, const struct run_member *member, char 
                                                   [DRILL_HANG] = "a hang of",
                                                   [DRILL_WRONG] = "wrong numbers from"};
     bool whole = kind == DRILL_HOST || kind == DRILL_CUT;
+    char number[16] = "";
+    if (member->rank >= 0)
+        snprintf(number, sizeof number, " %d", (int)member->rank);
     if (whole)
         snprintf(text, text_bytes, "%s host %.64s", what[kind], member->host);
     else
-        snprintf(text, text_bytes, "%s member %u (%s%s, process %lld on %.64s)", what[kind],
-                 member->member, member->role,
-                 member->is_controller && strcmp(member->role, "controller") != 0
-                     ? ", the controller"
-                     : "",
-                 (long long)member->pid, member->host);
+        snprintf(
+            text, text_bytes, "%s %s%s (%sprocess %lld on %.64s)", what[kind], member->role, number,
+            member->is_controller && strcmp(member->role, "controller") != 0 ? "the controller, "
+                                                                             : "",
+            (long long)member->pid, member->host);
 }
 
 double drill_answer_limit_s(double detect_s)

@@ -147,7 +147,7 @@ static const struct option_row rows[] = {
     {"max", "N", GROUP_HOSTS, "more than N workers stay spare", FIELD(TYPE_COUNT, max_workers),
      .span = SPAN_TASK, .most = LAUNCH_MAX_WORKERS, .key = "max_workers",
      .variable = "ONWARD_MAX_WORKERS"},
-    {"spares", "K", GROUP_HOSTS, "start K more members, which replace lost workers",
+    {"spares", "K", GROUP_HOSTS, "start K more processes, which replace lost workers",
      FIELD(TYPE_INTEGER, spares), .span = SPAN_TASK, .most = LAUNCH_MAX_WORKERS, .otherwise = "0",
      .key = "spares", .needs_library = true, .zero_is_off = true},
     {"checkpoint", "auto|N|Ts", GROUP_STEPS,

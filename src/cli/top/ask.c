@@ -21,7 +21,7 @@ static const struct ask_kind kinds[] = {
     {'s', "stop", NULL, "Stop task %s, with a checkpoint to resume from? y/n"},
     {'c', "checkpoint", NULL, "Take a checkpoint of task %s now? y/n"},
     {'n', "scale", "How many workers for task %s? ", "Let task %s go on with %s workers? y/n"},
-    {'d', "drain", "Which host or member of task %s is to leave? ",
+    {'d', "drain", "Which host or ID of task %s is to leave? ",
      "Let task %s go on without %s? y/n"}};
 
 /* The time that a verb needs at most to put its request into the run directory. */

@@ -67,7 +67,7 @@ static error_t parse_lineup(int key, char *text, struct argp_state *state)
         if (!input->task.task || !input->target || !*input->target)
             options_refuse("%s: expected a TASK and %s; `onward status' lists tasks, `onward "
                            "status --members TASK' who is in one",
-                           input->verb, is_scale(input) ? "how many workers" : "a HOST or MEMBER");
+                           input->verb, is_scale(input) ? "how many workers" : "a HOST or ID");
         if (is_scale(input))
             input->count = options_number("scale", input->target, 1, MAX_WORKERS);
         return 0;
@@ -89,24 +89,24 @@ static const struct argp scale_argp = {
     .options = scale_table,
     .parser = parse_lineup,
     .args_doc = "TASK N",
-    .doc = "Makes TASK go on with N workers, or as many as there are members, and waits "
+    .doc = "Makes TASK go on with N workers, or as many as its hosts can run, and waits "
            "until it does (--wait, default 10 s).",
     .children = children,
 };
 static const struct argp drain_argp = {
     .options = table,
     .parser = parse_lineup,
-    .args_doc = "TASK HOST|MEMBER",
+    .args_doc = "TASK HOST|ID",
     .doc =
-        "Takes a member, or all members of a host, out of the lineup of TASK. They stay, asleep, "
-        "until they are undrained.",
+        "Takes the workers and spares of HOST out of use, or the one that has this ID in `onward "
+        "status --members'. They stay, asleep, until they are undrained.",
     .children = children,
 };
 static const struct argp undrain_argp = {
     .options = table,
     .parser = parse_lineup,
-    .args_doc = "TASK HOST|MEMBER",
-    .doc = "Lets a member, or all members of a host, into the lineup of TASK again.",
+    .args_doc = "TASK HOST|ID",
+    .doc = "Lets the drained processes of HOST, or the one with this ID, work again.",
     .children = children,
 };
 
@@ -150,7 +150,7 @@ static int refuse_target(const struct lineup_input *input, const struct run_memb
     struct words words = words_start(text, sizeof text);
     words_add(&words, "expected a host of task %s (", input->task.task);
     name_hosts(&words, members);
-    words_add(&words, ") or the member ID of a worker or spare (");
+    words_add(&words, ") or the ID of a worker or spare (");
     name_members(&words, members);
     words_add(&words, ")");
     return error_set(error, ONWARD_ERR_INPUT, "%s %.64s: %s", input->verb, input->target, text);
@@ -359,7 +359,7 @@ static int undrain_main(int argc, char **argv)
 }
 
 const struct verb verb_scale = {"scale", "ask a task to go on with so many workers", scale_main};
-const struct verb verb_drain = {"drain", "take a host or a member out of the lineup of a task",
+const struct verb verb_drain = {"drain", "take a host or a worker of a task out of use",
                                 drain_main};
-const struct verb verb_undrain = {"undrain", "let a drained host or member work again",
+const struct verb verb_undrain = {"undrain", "let a drained host or worker work again",
                                   undrain_main};

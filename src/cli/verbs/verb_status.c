@@ -43,7 +43,8 @@ static error_t parse_status(int key, char *text, struct argp_state *state)
 
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};
 static const struct argp_option table[] = {
-    {"members", 'm', NULL, 0, "show who the members of TASK are", 0}, {NULL, 0, NULL, 0, NULL, 0}};
+    {"members", 'm', NULL, 0, "list the processes of TASK, each with its ID", 0},
+    {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp status_argp = {
     .options = table,
     .parser = parse_status,

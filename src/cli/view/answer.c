@@ -127,21 +127,6 @@ static bool is_drain(const struct answer *answer)
     return !strcmp(answer->request.request, "drain");
 }
 
-static void add_members(struct words *words, const struct member_list *list)
-{
-    uint32_t shown = list->count < ANSWER_LIST_MAX ? list->count : ANSWER_LIST_MAX;
-    uint32_t beyond = list->count - shown;
-    words_add(words, list->count == 1 ? "member" : "members");
-    for (uint32_t i = 0; i < shown; i++)
-        words_add(words, "%s %u",
-                  i == 0                ? ""
-                  : i + 1 < list->count ? ","
-                                        : " and",
-                  list->member[i]);
-    if (beyond > 0)
-        words_add(words, " and %u more", beyond);
-}
-
 static void add_workers(struct words *words, const struct answer *answer, int64_t workers)
 {
     words_add(words, "%lld worker%s on", (long long)workers, workers == 1 ? " goes" : "s go");
@@ -158,19 +143,18 @@ static int add_change(struct words *words, const struct answer *answer)
         words_add(words, "forgotten, since the controller was lost meanwhile; ask again");
         return 1;
     }
-    if (is_drain(answer) && !is_quiet) {
-        add_members(words, &answer->drained);
-        words_add(words, " left the lineup at step %lld, ", (long long)answer->step);
-    }
-    if (answer->joined.count > 0) {
-        add_members(words, &answer->joined);
-        words_add(words, " joined the lineup at step %lld, ", (long long)answer->step);
-    }
+    uint32_t left = answer->drained.count, joined = answer->joined.count;
+    if (is_drain(answer) && !is_quiet)
+        words_add(words, "%u process%s left at step %lld, ", left, left == 1 ? "" : "es",
+                  (long long)answer->step);
+    if (joined > 0)
+        words_add(words, "%u worker%s joined at step %lld, ", joined, joined == 1 ? "" : "s",
+                  (long long)answer->step);
     bool is_undrain = !is_scale(answer) && !is_drain(answer);
-    if (is_quiet || (answer->joined.count == 0 && (is_scale(answer) || answer->restarted)))
+    if (is_quiet || (joined == 0 && (is_scale(answer) || answer->restarted)))
         words_add(words, "from step %lld ", (long long)answer->step);
-    else if (is_undrain && answer->joined.count == 0)
-        words_add(words, "nobody is needed in the lineup, ");
+    else if (is_undrain && joined == 0)
+        words_add(words, "no further worker is needed, ");
     add_workers(words, answer, answer->workers);
     return answer->obstacle[0] && answer->workers < answer->expected;
 }

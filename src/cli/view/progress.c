@@ -105,14 +105,12 @@ static void remember_loss(struct progress_events *events, const json_t *event)
     size_t used = strlen(events->losses);
     struct words words = {events->losses, used, sizeof events->losses};
     const json_t *rank = json_object_get(event, "rank");
+    const char *host = *event_text(event, "host") ? event_text(event, "host") : "unknown";
     words_add(&words, "%s", used ? ", " : "");
     if (json_is_integer(rank) && json_integer_value(rank) >= 0)
-        words_add(&words, "worker %lld (member %lld", (long long)json_integer_value(rank),
-                  event_number(event, "member"));
+        words_add(&words, "worker %lld (host %s", (long long)json_integer_value(rank), host);
     else
-        words_add(&words, "member %lld (no worker", event_number(event, "member"));
-    if (*event_text(event, "host"))
-        words_add(&words, ", host %s", event_text(event, "host"));
+        words_add(&words, "a process (no worker, host %s", host);
     if (*event_text(event, "ended"))
         words_add(&words, ", %s", event_text(event, "ended"));
     words_add(&words, ")");
@@ -277,11 +275,9 @@ bool progress_event(struct progress_events *events, const json_t *event, char *t
     else if (!strcmp(what, "request"))
         describe_request(event, &words);
     else if (!strcmp(what, "joined"))
-        words_add(&words, "member %lld (host %s) joined the lineup", event_number(event, "member"),
-                  event_text(event, "host"));
+        words_add(&words, "a worker joined on host %s", event_text(event, "host"));
     else if (!strcmp(what, "drained"))
-        words_add(&words, "member %lld (host %s) is drained", event_number(event, "member"),
-                  event_text(event, "host"));
+        words_add(&words, "a process on host %s is drained", event_text(event, "host"));
     return words.used > 0;
 }
 
@@ -311,7 +307,7 @@ void progress_end_line(const struct progress_end *end, char *text, size_t text_b
     add_steps(&words, end);
     words_add(&words, ", %s", duration);
     if (!end->has_fixed_ranks)
-        words_add(&words, ", %u member%s lost", end->losses, plural(end->losses));
+        words_add(&words, ", %u process%s lost", end->losses, end->losses == 1 ? "" : "es");
     if (end->hosts_lost)
         words_add(&words, ", %u host%s lost", end->hosts_lost, plural(end->hosts_lost));
     if (end->restarts)

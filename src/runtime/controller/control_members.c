@@ -54,9 +54,9 @@ static void tell_newcomer(struct onward *ow, const struct seat *seat)
     if (controller_epoch(ow->control->core) == 0)
         return;
     if (seat->program > 0)
-        control_note_cause(ow, "member %u is ready", seat->member);
+        control_note_cause(ow, "a worker on host %.32s is ready", seat->host);
     else
-        control_note_cause(ow, "spawned member %u", seat->member);
+        control_note_cause(ow, "spawned a worker on host %.32s", seat->host);
     tell_seat(ow, "spawned", seat);
 }
 
@@ -160,9 +160,9 @@ static void tell_loss(struct onward *ow, const struct core_member *lost,
     struct words words = {losses, strlen(losses), LOSSES_BYTES};
     words_add(&words, "%s", *losses ? ", " : "lost ");
     if (lost->rank >= 0)
-        words_add(&words, "worker %d (member %u, host %s)", lost->rank, lost->id, seat.host);
+        words_add(&words, "worker %d (host %s)", lost->rank, seat.host);
     else
-        words_add(&words, "member %u (no worker, host %s)", lost->id, seat.host);
+        words_add(&words, "a process (no worker, host %s)", seat.host);
 }
 
 void control_take_losses(struct onward *ow, char losses[LOSSES_BYTES])

@@ -109,7 +109,7 @@ static void slow_event_log(struct onward *ow, const struct pace *pace,
     const char *host = seat ? seat->host : "";
     json_t *event = json_pack("{s:I, s:s}", "member", (json_int_t)action->member, "host", host);
     if (action->type == PACE_RETURN) {
-        words_add(&words, "member %u (host %s)", action->member, host);
+        words_add(&words, "a worker on host %s", host);
     } else {
         words_add(&words, "%s",
                   MESSAGE(WORKER_MEMBER, "%u %u %s", action->rank, action->member, host)->text);
@@ -189,8 +189,7 @@ static void ask_for_member(struct onward *ow, const struct pace_action *action, 
         return;
     slow_event_log(ow, ow->control->pace.core, action);
     if (!epoch_is_changing(ow))
-        control_note_cause(ow, request == REQUEST_DRAIN ? "member %u is slow" : "member %u returns",
-                           action->member);
+        control_note_cause(ow, "a slow worker %s", request == REQUEST_DRAIN ? "left" : "returns");
     control_feed(ow, event);
 }
 

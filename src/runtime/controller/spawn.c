@@ -469,7 +469,7 @@ void control_inherit_spawn(struct onward *ow)
         return;
     controller_stop_spawns(core); /* another hung spawn would kill this controller too */
     control_warn(ow,
-                 "the controller before this one did not return from a spawn: members come when "
+                 "the controller before this one did not return from a spawn: workers come when "
                  "mpirun starts again");
 }
 

@@ -29,12 +29,12 @@ static const struct {
      {CHANGES, DRAINED(4), DRAINED(5), EPOCH(3)},
      true,
      0,
-     "drain n3: members 4 and 5 left the lineup at step 120, 3 workers go on"},
+     "drain n3: 2 processes left at step 120, 3 workers go on"},
     {{.request = "drain", .member = 4},
      {CHANGES, DRAINED(4), JOINED(6), EPOCH(1)},
      true,
      0,
-     "drain 4: member 4 left the lineup at step 120, member 6 joined the lineup at step 120, 1 "
+     "drain 4: 1 process left at step 120, 1 worker joined at step 120, 1 "
      "worker goes on"},
     {{.request = "drain", .member = 4},
      {CHANGES, EPOCH(3)},
@@ -50,12 +50,12 @@ static const struct {
      {CHANGES, JOINED(4), EPOCH(4)},
      true,
      0,
-     "undrain 4: member 4 joined the lineup at step 120, 4 workers go on"},
+     "undrain 4: 1 worker joined at step 120, 4 workers go on"},
     {{.request = "scale", .count = 9},
      {CHANGES, JOINED(4), JOINED(5), JOINED(6), EPOCH(6)},
      true,
      0,
-     "scale 9: members 4, 5 and 6 joined the lineup at step 120, 6 workers go on, as many as there "
+     "scale 9: 3 workers joined at step 120, 6 workers go on, as many as there "
      "are"},
     {{.request = "scale", .count = 2},
      {CHANGES, EPOCH(2)},
@@ -66,7 +66,7 @@ static const struct {
      {REQUEST "true,\"changes\":true,\"expected\":4}", JOINED(4), EPOCH(3), JOINED(7), EPOCH(4)},
      true,
      0,
-     "scale 4: members 4 and 7 joined the lineup at step 120, 4 workers go on"},
+     "scale 4: 2 workers joined at step 120, 4 workers go on"},
     {{.request = "scale", .count = 7},
      {REQUEST "true,\"changes\":false}"},
      true,
@@ -161,7 +161,7 @@ START_TEST(bounds_a_long_list)
     answer_event(&answer, event);
     json_decref(event);
     ck_assert_int_eq(answer_text(&answer, &status, text, sizeof text), 0);
-    ck_assert_ptr_nonnull(strstr(text, ", 16, 17 and 984 more left the lineup"));
+    ck_assert_ptr_nonnull(strstr(text, ": 1000 processes left"));
 }
 END_TEST
 

@@ -76,13 +76,14 @@ static const struct {
     {{"{\"event\":\"lost\",\"member\":4,\"rank\":2,\"host\":\"n1\"}",
       "{\"event\":\"epoch\",\"step\":300,\"workers\":3,\"cause\":\"lost member 4\","
       "\"stall_s\":0.0234,\"steps_lost\":0}"},
-     "lost worker 2 (member 4, host n1): going on with 3 workers from step 300, 0 steps lost, "
+     "lost worker 2 (host n1): going on with 3 workers from step 300, 0 steps lost, "
      "0.02 s"},
     {{"{\"event\":\"lost\",\"member\":1,\"rank\":-1,\"host\":\"n1\"}",
       "{\"event\":\"lost\",\"member\":3,\"rank\":0,\"host\":\"\"}",
       "{\"event\":\"epoch\",\"step\":7,\"workers\":1,\"cause\":\"lost member 3\","
       "\"stall_s\":1.5,\"steps_lost\":1}"},
-     "lost member 1 (no worker, host n1), worker 0 (member 3): going on with 1 worker from step 7, "
+     "lost a process (no worker, host n1), worker 0 (host unknown): going on with 1 worker from "
+     "step 7, "
      "1 step lost, 1.5 s"},
     {{"{\"event\":\"lost\",\"member\":4,\"rank\":2,\"host\":\"n1\"}",
       "{\"event\":\"epoch\",\"step\":3,\"workers\":3,\"cause\":\"lost member 4\"}",
@@ -97,9 +98,8 @@ static const struct {
     {{"{\"event\":\"request\",\"request\":\"scale\",\"by\":\"ann@n1\",\"count\":1,"
       "\"accepted\":false,\"reason\":\"too few\"}"},
      "scale 1 was asked for by ann@n1 and refused: too few"},
-    {{"{\"event\":\"drained\",\"member\":4,\"host\":\"n3\"}"}, "member 4 (host n3) is drained"},
-    {{"{\"event\":\"joined\",\"member\":4,\"host\":\"n3\"}"},
-     "member 4 (host n3) joined the lineup"},
+    {{"{\"event\":\"drained\",\"member\":4,\"host\":\"n3\"}"}, "a process on host n3 is drained"},
+    {{"{\"event\":\"joined\",\"member\":4,\"host\":\"n3\"}"}, "a worker joined on host n3"},
     {{"{\"event\":\"relaunch\",\"cause\":\"mpirun went down (signal 9)\",\"incarnation\":2,"
       "\"step\":40}"},
      "mpirun went down (signal 9) at step 40: starting again"},
@@ -181,12 +181,12 @@ static const struct {
     const char *text;
 } ends[] = {
     {{"t", "complete", "", 600, 600, "step", 41, 1, 0, "/runs/t/result.h5", 0, false},
-     "task t complete after 600 steps, 41 s, 1 member lost: /runs/t/result.h5"},
+     "task t complete after 600 steps, 41 s, 1 process lost: /runs/t/result.h5"},
     {{"t", "stopped", "as asked", 74, 600, "step", 7.2, 0, 2, "/runs/t", 1, false},
-     "task t stopped after 74 of 600 steps, 7.2 s, 0 members lost, 1 host lost, 2 restarts: as "
+     "task t stopped after 74 of 600 steps, 7.2 s, 0 processes lost, 1 host lost, 2 restarts: as "
      "asked"},
     {{"f", "complete", "", 1, 1, "command", 0.5, 0, 0, "/runs/f", 0, false},
-     "task f complete after 1 command, 0.50 s, 0 members lost: /runs/f"},
+     "task f complete after 1 command, 0.50 s, 0 processes lost: /runs/f"},
 };
 
 START_TEST(tells_the_end)

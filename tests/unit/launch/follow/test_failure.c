@@ -110,7 +110,7 @@ START_TEST(one_table_words_a_message_for_both_users)
 {
     unsetenv("ONWARD_FIXED_RANKS");
     ck_assert_str_eq(MESSAGE(WORKER, "%d %u %d %s", 12, 3u, 77, "worker-$1")->text,
-                     "worker 12 (member 3, process 77 on host worker-$1)");
+                     "worker 12 (process 77 on host worker-$1)");
     setenv("ONWARD_FIXED_RANKS", "2", 1);
     ck_assert_str_eq(MESSAGE(WORKER, "%d %u %d %s", 12, 3u, 77, "worker-$1")->text,
                      "rank 12 on host worker-$1");
