@@ -16,7 +16,7 @@ ROW(MPIRUN, WARNING, "mpirun (process $1 on host $2)", "onward's process $1 on h
 ROW(A_WORKER, WARNING, "a worker", "a rank")
 ROW(A_MEMBER, WARNING, "a process", "a rank")
 ROW(WORKER_NOUN, WARNING, "worker", "rank")
-ROW(START_NOUN, WARNING, "incarnation", "start")
+ROW(START_NOUN, WARNING, "start", NULL)
 
 /* how ranks have ended. $1 is "was" or "were", and $2 the detail */
 ROW(END_RAISED, WARNING, "raised $2", NULL)
@@ -46,15 +46,14 @@ ROW(BELOW_MINIMUM, WARNING, "fewer workers are left than the minimum (--min)", "
 ROW(NO_FAULT_TOLERANCE, WARNING,
     "a process was lost, and MPI runs without fault tolerance: start with mpirun --with-ft ulfm",
     "a rank was lost")
-ROW(NO_LINEUP, WARNING, "the lineup could not be formed again in $1 passes: $2",
+ROW(NO_LINEUP, WARNING, "the workers could not meet again in $1 attempts: $2",
     "the ranks could not meet again: $2")
 
 /* hosts */
 ROW(DAEMON_LOST_TWICE, WARNING, "mpirun lost its daemon there twice, though the host answers",
     "onward's processes died there twice, though the host answers")
-ROW(OLD_PROCESSES, WARNING, "processes of an older incarnation could not be killed",
-    "processes of an earlier start could not be killed")
-ROW(KEEPER_KILLED, WARNING, "its keeper or agent was killed by signal $1",
+ROW(OLD_PROCESSES, WARNING, "processes of an earlier start could not be killed", NULL)
+ROW(KEEPER_KILLED, WARNING, "onward's process there, or its agent, was killed by signal $1",
     "onward's process there was killed by signal $1")
 ROW(FEW_FIT, WARNING, "only $1 worker$2 fit on the hosts that answer, expected at least $3",
     "the hosts that answer fit only $1 rank$2, expected at least $3")
@@ -105,5 +104,5 @@ ROW(END_TIME, NEWS, "$1 s are left of the time limit, so the task saves its stat
 ROW(SAVING_START, NEWS, "the task cannot go on: mpirun starts once more, so that its programs save their step",
     "the task cannot go on: onward saves the newest step")
 ROW(ALL_ENDED, WARNING, "all processes ended in order", "all ranks ended in order")
-ROW(NO_PROGRESS, WARNING, "no step was completed by several lineups in a row",
+ROW(NO_PROGRESS, WARNING, "no step was completed in several attempts in a row",
     "no step was completed in several starts in a row")

@@ -60,9 +60,9 @@ void drill_story_cost_text(const struct drill_cost *cost, char *text, size_t tex
     progress_duration(cost->stall_s, stall, sizeof stall);
     for (uint32_t i = 0; i < cost->fault_count; i++)
         add_number(&words, i, cost->fault_count, cost->faults[i]);
-    words_add(&words, "%slineup %lld (%s): %lld workers from step %lld, %s",
-              cost->fault_count > 0 ? ": " : "", (long long)cost->epoch, cost->cause,
-              (long long)cost->workers, (long long)cost->step, stall);
+    words_add(&words, "%s: %lld workers from step %lld, %s",
+              cost->fault_count > 0 ? "" : cost->cause, (long long)cost->workers,
+              (long long)cost->step, stall);
     if (cost->steps_lost >= 0)
         words_add(&words, ", %s%lld steps lost", cost->is_least ? "at least " : "",
                   (long long)cost->steps_lost);
@@ -77,5 +77,5 @@ void drill_story_unanswered_text(const struct drill_costs *costs, char *text, si
         words_add(&words, "%s%lld older", costs->open_count > 0 ? ", and " : "",
                   (long long)costs->given_up);
     if (words.used > 0)
-        words_add(&words, " brought no new lineup");
+        words_add(&words, " changed no worker");
 }

@@ -122,10 +122,10 @@ static void print_entry(const struct checkpoint_entry *entry)
 {
     char metric[64];
     if (entry->readable)
-        printf("%10" PRId64 "  %-27s %5" PRId64 " %6" PRId64 " %6u %14" PRIu64 "  %-18s %s%s%s\n",
-               entry->id.step, entry->time, entry->id.incarnation, entry->id.epoch,
-               entry->shard_count, entry->bytes, metric_text(entry, metric, sizeof metric),
-               entry_state(entry), entry->problem[0] ? ": " : "", entry->problem);
+        printf("%10" PRId64 "  %-27s %6u %14" PRIu64 "  %-18s %s%s%s\n", entry->id.step,
+               entry->time, entry->shard_count, entry->bytes,
+               metric_text(entry, metric, sizeof metric), entry_state(entry),
+               entry->problem[0] ? ": " : "", entry->problem);
     else
         printf("%10" PRId64 "  %s: %s\n", entry->id.step, entry_state(entry), entry->problem);
 }
@@ -140,8 +140,8 @@ static int list(const struct ckpt_input *input, const struct rundir *rundir)
         return say_error(&error);
     json_t *array = json_array();
     if (!input->task.json)
-        printf("%10s  %-27s %5s %6s %6s %14s  %-18s %s\n", "STEP", "TIME", "INC", "LINEUP",
-               "SHARDS", "BYTES", "METRIC", "STATE");
+        printf("%10s  %-27s %6s %14s  %-18s %s\n", "STEP", "TIME", "SHARDS", "BYTES", "METRIC",
+               "STATE");
     for (size_t i = 0; i < count; i++) {
         if (input->task.json)
             json_array_append_new(array, entry_json(&entries[i]));
@@ -212,10 +212,8 @@ static void print_description(const struct checkpoint_entry *entry,
 {
     char metric[64];
     printf("step %" PRId64 "\n", entry->id.step);
-    printf("%s, written %s by incarnation %" PRId64 ", lineup %" PRId64 ", %u shard%s, %" PRIu64
-           " bytes, metric: %s\n",
-           entry_state(entry), entry->time, entry->id.incarnation, entry->id.epoch,
-           entry->shard_count, entry->shard_count == 1 ? "" : "s", entry->bytes,
+    printf("%s, written %s, %u shard%s, %" PRIu64 " bytes, metric: %s\n", entry_state(entry),
+           entry->time, entry->shard_count, entry->shard_count == 1 ? "" : "s", entry->bytes,
            metric_text(entry, metric, sizeof metric));
     for (uint32_t i = 0; i < count; i++)
         print_array(&arrays[i]);

@@ -272,7 +272,7 @@ static int tell(const struct lineup_input *input, const struct answer *answer,
     } else if (input->wait.wait_s > 0) {
         exit_code = 1;
         snprintf(text, sizeof text, "%s: %s in %g s; it may be done later (--wait)%s%s", asked,
-                 answer->taken ? "accepted, but the lineup did not change" : "no answer",
+                 answer->taken ? "accepted, but the workers did not change" : "no answer",
                  input->wait.wait_s, answer->obstacle[0] ? ": " : "", answer->obstacle);
     } else {
         snprintf(text, sizeof text, "%s: asked for", asked);

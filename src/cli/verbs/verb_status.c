@@ -114,7 +114,7 @@ static void print_workers(const struct run_status *status)
     if (status->draining)
         printf("%u drained, ", status->draining);
     if (status->vacant)
-        printf("%u vacant, ", status->vacant);
+        printf("%u without a program, ", status->vacant);
     printf("%u lost\n", status->losses);
     progress_slow(&status->slow, text, sizeof text);
     if (status->slow.count)
@@ -189,10 +189,8 @@ static int print_table(const struct rundir *rundir, const char *task,
                    (long long)status->step_count);
         else if (status->step < RUNDIR_ENDLESS_STEPS)
             printf("%-12s %lld s\n", "running for", (long long)status->step);
-        if (!has_fixed_ranks) {
-            number_row("incarnation", status->incarnation);
-            number_row("lineup", status->epoch);
-        }
+        if (!has_fixed_ranks)
+            number_row("starts", status->incarnation);
         print_checkpoints(status, standing->owned);
         print_metrics(status);
         if (standing->owned)

@@ -308,11 +308,10 @@ enum verify_way verify_settle_change(struct onward *ow)
                  (long long)ow->complete_step, item);
         return give_up(ow, text);
     }
-    snprintf(
-        text, sizeof text,
-        "after a change of the lineup the workers held different bits of %s: the task goes back "
-        "to step %lld",
-        item, (long long)verify->copy.step);
+    snprintf(text, sizeof text,
+             "after workers left or joined, they held different bits of %s: the task goes back "
+             "to step %lld",
+             item, (long long)verify->copy.step);
     verify->copy.epoch = verify->home.epoch;
     leave_trial(ow);
     return go_on(ow, text);

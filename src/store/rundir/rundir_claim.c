@@ -242,9 +242,8 @@ static int check_newest(const struct rundir *rundir, int64_t incarnation, int64_
 {
     if (newest <= incarnation)
         return ONWARD_OK;
-    return error_set(error, ONWARD_ERR_FENCED,
-                     "%s: incarnation %lld took over from incarnation %lld", rundir->path,
-                     (long long)newest, (long long)incarnation);
+    return error_set(error, ONWARD_ERR_FENCED, "%s: start %lld took over from start %lld",
+                     rundir->path, (long long)newest, (long long)incarnation);
 }
 
 /* Detects a lock that was lost silently: NFS hands the lock of a disconnected host to another host.
@@ -356,8 +355,8 @@ int rundir_join(struct rundir *rundir, int64_t incarnation, int64_t start, struc
         return code;
     if (incarnation < 1 || incarnation > newest.incarnation)
         return error_set(error, ONWARD_ERR_INPUT,
-                         "%s: incarnation %lld was never started here, the newest is %lld",
-                         rundir->path, (long long)incarnation, (long long)newest.incarnation);
+                         "%s: start %lld was never made here, the newest is %lld", rundir->path,
+                         (long long)incarnation, (long long)newest.incarnation);
     code = check_newest(rundir, incarnation, newest.incarnation, error);
     if (code == ONWARD_OK)
         code = check_start(rundir, start, newest.start, error);
@@ -375,7 +374,7 @@ int rundir_check_fence(const struct rundir *rundir, struct error *error)
     if (rundir->incarnation == 0)
         return error_set(error, ONWARD_ERR_ORDER, "%s: neither claimed nor joined", rundir->path);
     if (newest.has_lost_this_host && !newest.is_own)
-        return error_set(error, ONWARD_ERR_FENCED, "%s: incarnation %lld goes on without this host",
+        return error_set(error, ONWARD_ERR_FENCED, "%s: start %lld goes on without this host",
                          rundir->path, (long long)newest.incarnation);
     return check_newest(rundir, rundir->incarnation, newest.incarnation, error);
 }

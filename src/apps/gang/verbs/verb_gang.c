@@ -33,7 +33,7 @@ static const struct argp gang_argp = {
     .parser = torchrun_line_parse_option,
     .args_doc = "SCRIPT [ARGUMENT...]\n-n N -- COMMAND [ARGUMENT...]",
     .doc = "Takes the place of torchrun, with its options. Runs SCRIPT or COMMAND once a rank, and "
-           "starts all again under new ranks when one fails or the lineup changes.",
+           "starts all again under new ranks when one fails or the workers change.",
     .children = torchrun_line_children,
 };
 

@@ -186,11 +186,12 @@ static void write_event(const char *event, int64_t epoch, json_t *extra)
     json_decref(extra);
 }
 
+/* An epoch has as many workers as its number, so that its line shows which one it is. */
 static void write_epoch(int64_t epoch, const char *cause)
 {
     write_event("epoch", epoch,
-                json_pack("{s:i, s:s, s:f, s:i}", "workers", 2, "cause", cause, "stall_s", 0.25,
-                          "steps_lost", 0));
+                json_pack("{s:i, s:s, s:f, s:i}", "workers", (int)epoch, "cause", cause, "stall_s",
+                          0.25, "steps_lost", 0));
 }
 
 START_TEST(reaches_a_host_as_the_list_calls_it)
@@ -229,7 +230,7 @@ START_TEST(says_how_long_it_waits_for_an_answer)
     ck_assert_ptr_nonnull(strstr(text_in("said"), "seed 1, a fault about every 0.01 s\n"));
     kill(verb, SIGTERM);
     ck_assert_int_eq(await_verb(), 0);
-    ck_assert_ptr_nonnull(strstr(text_in("said"), "    fault 1 brought no new lineup\n"));
+    ck_assert_ptr_nonnull(strstr(text_in("said"), "    fault 1 changed no worker\n"));
 }
 END_TEST
 
@@ -250,9 +251,8 @@ START_TEST(waits_for_what_the_last_fault_cost)
     }
     write_epoch(3, "lost member 1");
     ck_assert_int_eq(await_verb(), 0);
-    ck_assert_ptr_nonnull(
-        strstr(text_in("said"), ": lineup 3 (lost member 1): 2 workers from step 9"));
-    ck_assert_ptr_null(strstr(text_in("said"), "lineup 2 "));
+    ck_assert_ptr_nonnull(strstr(text_in("said"), "fault 1: 3 workers from step 9"));
+    ck_assert_ptr_null(strstr(text_in("said"), ": 2 workers from"));
 }
 END_TEST
 

@@ -236,10 +236,10 @@ START_TEST(tells_what_each_fault_cost)
     drill_story_cost(&story, &cost);
     drill_story_cost_text(&cost, text, sizeof text);
     ck_assert_str_eq(text, "faults 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16 and 2 "
-                           "more: lineup 6 (lost member 4): 3 workers from step 0, 0.50 s, 2 steps "
+                           "more: 3 workers from step 0, 0.50 s, 2 steps "
                            "lost");
     drill_story_unanswered_text(&costs, text, sizeof text);
-    ck_assert_str_eq(text, "faults 19, 20 brought no new lineup");
+    ck_assert_str_eq(text, "faults 19, 20 changed no worker");
     json_t *list = drill_story_json(&story), *last = json_array_get(list, 17);
     ck_assert_int_eq(json_array_size(list), 20);
     ck_assert_int_eq(json_integer_value(json_object_get(last, "fault")), 18);
@@ -261,18 +261,18 @@ START_TEST(tells_of_one_fault_or_none)
     ck_assert_str_eq(text, "");
     drill_costs_add(&costs, 7, 1, 4, "n2");
     drill_story_unanswered_text(&costs, text, sizeof text);
-    ck_assert_str_eq(text, "fault 7 brought no new lineup");
+    ck_assert_str_eq(text, "fault 7 changed no worker");
     costs.given_up = 3;
     drill_story_unanswered_text(&costs, text, sizeof text);
-    ck_assert_str_eq(text, "fault 7, and 3 older brought no new lineup");
+    ck_assert_str_eq(text, "fault 7, and 3 older changed no worker");
     ck_assert(!feed(&costs, 2, 5, AGAIN));
     ck_assert(feed(&costs, 2, 1, OPENED("start")));
     drill_story_cost_text(&cost, text, sizeof text);
-    ck_assert(!strncmp(text, "fault 7: lineup 1 (start): ", 27));
+    ck_assert(!strncmp(text, "fault 7: 3 workers ", 19));
     ck_assert(!feed(&costs, 3, 5, AGAIN));
     ck_assert(feed(&costs, 3, 1, OPENED("start")));
     drill_story_cost_text(&cost, text, sizeof text);
-    ck_assert(!strncmp(text, "lineup 1 (start): ", 18));
+    ck_assert(!strncmp(text, "start: 3 workers ", 17));
 }
 END_TEST
 

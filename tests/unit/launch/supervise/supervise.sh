@@ -27,7 +27,7 @@ for STORY_LEAD in a aa aaa; do # One of them ends within a character, wherever t
     export STORY_LEAD; run bar:"bar-$STORY_LEAD" 1 --max-restarts 0 --json; says '"state": *"failed"'; state failed
     grep -q '"event":"failed"' "$work/$task/events.jsonl" || fail "$task: the end is not logged"
 done
-run no-progress 1; relaunches 3; says 'no step was completed after step 5 in 3 incarnations'
+run no-progress 1; relaunches 3; says 'no step was completed after step 5 in 3 starts'
 says '3 losses there, the last of worker 1 (subtasks 4 to 7), host n7'
 run poison 1; relaunches 1
 says 'subtask 3 of step 5 ended 3 workers: the last was worker 1 on host n7'; state failed

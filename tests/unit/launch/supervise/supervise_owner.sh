@@ -7,7 +7,7 @@ run complete 0
 run gives-back 0 --max-restarts 1
 
 # Another launcher took the task while this one was cut off: it leaves all of that alone.
-run taken-over 1; relaunches 0; says 'incarnation 9 took over from incarnation 1'
+run taken-over 1; relaunches 0; says 'start 9 took over from start 1'
 ONWARD_TASK=taken-hosts ONWARD_INCARNATION=9 sleep 600 & theirs=$!
 ONWARD_TASK=taken-hosts ONWARD_INCARNATION=1 sleep 600 & ours=$!
 over taken-over:taken-hosts 1; relaunches 0

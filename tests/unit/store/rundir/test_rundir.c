@@ -211,7 +211,7 @@ START_TEST(takes_nothing_back)
     fputs("{\"incarnation\": 2, \"host\": \"elsewhere\", \"pid\": 1}", file);
     fclose(file);
     ck_assert_int_eq(rundir_claim(first, &incarnation, &error), ONWARD_ERR_FENCED);
-    ck_assert_msg(strstr(error.text, "incarnation 2 took over"), "%s", error.text);
+    ck_assert_msg(strstr(error.text, "start 2 took over"), "%s", error.text);
     ck_assert_int_eq(rundir_take_request(first, &request, &found, &error), ONWARD_ERR_FENCED);
     ck_assert(!found);
     struct rundir *second = reopen("t");
