@@ -58,11 +58,11 @@ ROW(KEEPER_KILLED, WARNING, "onward's process there, or its agent, was killed by
 ROW(FEW_FIT, WARNING, "only $1 worker$2 fit on the hosts that answer, expected at least $3",
     "the hosts that answer fit only $1 rank$2, expected at least $3")
 ROW(WAITING_FOR_HOSTS, WAIT, "$1", NULL)
-ROW(ROOM_FOR_FEW, WARNING, "with room for $1 worker$2: expected room for at least $3 (--min)",
-    "with room for $1 rank$2: expected room for $3")
+ROW(ROOM_FOR_FEW, WARNING, "with slots for $1 worker$2: expected at least $3 (--min)",
+    "with slots for $1 rank$2: expected $3")
 ROW(SLOTS_KEPT, WARNING,
-    "host $1 keeps its $2 slots: with $3 there would be room for fewer workers than the minimum of $4 (--min)",
-    "host $1 keeps its $2 slots: with $3 there would be no room for $4 ranks")
+    "host $1 keeps its $2 slots: with $3 there would be slots for fewer workers than the minimum of $4 (--min)",
+    "host $1 keeps its $2 slots: with $3 there would be too few for $4 ranks")
 ROW(SLOTS_CHANGED, WARNING,
     "host $1 has $2 slots instead of $3 from the next start of mpirun on; until then its processes stay, unless they are drained (onward drain)",
     "host $1 has $2 slots instead of $3 from the next restart on; until then its ranks stay, unless it is drained (onward drain)")
@@ -89,7 +89,7 @@ ROW(STEPS_LOST, LOG_ONLY,
     "$1$2 complete steps are done again, from $3step $4: no copy of a newer state is left$5", NULL)
 ROW(DISK_BACK, NEWS, "$1 can be written again; for $2 s it could not be: $3", NULL)
 ROW(RESTORE_UNCHECKED, REMARK, "this restore is not checked", NULL)
-ROW(STEP_BEGINS_ANEW, REMARK, "no training had been found in the job step, so it begins anew", NULL)
+ROW(STEP_BEGINS_ANEW, REMARK, "no training had been found in the job step, so it starts from its beginning", NULL)
 ROW(RECIPE_GOES_ON, REMARK, "$1 goes on from $2$3$4", NULL)
 
 /* spawns, which never help fixed ranks */

@@ -145,7 +145,7 @@ static int run_disturbed(const struct recipe_drill *drill, struct trial *trial, 
         printf("    the code has ended before the kill\n");
     if (!kills && !drill->is_cut && has_stop(drill) && trial->ran_s > 0.9 * whole_s)
         printf("    warning: the second half has taken as long as the whole run, so the code may "
-               "have begun anew: look at the key `go_on'\n");
+               "have started over: look at the key `go_on'\n");
     if (drill->is_cut ||
         recipe_results_compare(&drill->use, &drill->plain.run.sandbox, &trial->run.sandbox))
         return 0;

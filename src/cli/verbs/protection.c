@@ -39,8 +39,9 @@ static const char *judge(const struct rundir *rundir, const struct task_record *
         return "if a worker fails, the others go on";
     *holds = false;
     if (kind->is_plain || kind->counts_seconds)
-        return "onward saves no state of this program, which restarts from its own files or anew";
-    return standing->owned ? "no state is saved yet, so a failure would begin the task anew"
+        return "onward saves no state of this program, which restarts from its own files or from "
+               "its beginning";
+    return standing->owned ? "no state is saved yet, so a failure would start the task from step 0"
                            : "the task has no checkpoint";
 }
 

@@ -147,7 +147,7 @@ static int start_anew(void *context, int exit_code)
     (void)context;
     if (!start.is_stopping)
         return exit_code;
-    say("the program uses the Python module, so it begins anew outside of MPI; -x %s says that "
+    say("the program uses the Python module, so it starts again outside of MPI; -x %s says that "
         "at once",
         PYTHON_IS_RESIDENT);
     return start_resident(getenv(INPUT_VARIABLE));

@@ -128,7 +128,7 @@ void block_after_init(void)
     rank.program_digest = start.rank == 0 ? digest_program() : 0;
     if (rank.restored.is_restored && rank.restored.program_digest != rank.program_digest)
         member_link_say(link, (struct wire_head){.kind = SCRIPT_WARNING, .code = 1},
-                        "the program has been built anew since its state was saved, and the task "
+                        "the program has been rebuilt since its state was saved, and the task "
                         "goes on with the new one: check that it computes the same");
     start.number = link->start;
     start.record = rank.restored.record;

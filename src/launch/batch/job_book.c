@@ -288,11 +288,11 @@ static bool follow_chain(struct job_book *book, const struct batch_job *job, con
     if (follows)
         say("job %s goes on with the work of job %s", job->id, event_text(head, "job"));
     else if (is_chain && !is_own && head)
-        say("job %s begins anew: job %s before it has left no unfinished task", job->id,
+        say("job %s starts a new task: job %s before it has left no unfinished task", job->id,
             event_text(head, "job"));
     else if (is_chain && !is_own)
-        say("job %s begins anew: %.300s knows no earlier job with its script and name", job->id,
-            shelf);
+        say("job %s starts a new task: %.300s knows no earlier job with its script and name",
+            job->id, shelf);
     follows |= is_own && json_is_true(json_object_get(head, "continues")) && take_book(book, head);
     json_decref(head);
     return follows;

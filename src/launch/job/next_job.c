@@ -179,7 +179,8 @@ static bool is_worth_it(const struct rundir *rundir, const struct supervise_resu
     bool allows =
         requeue_budget_allows(&budget, gain, line->replaced, json_object_size(stored) == 0);
     if (!allows && line->replaced + 1 >= REQUEUE_MOST_IDLE && *line->why_new)
-        say("job %s is not requeued: its command began anew in %d allocations in a row, because %s",
+        say("job %s is not requeued: its command started over in %d allocations in a row, because "
+            "%s",
             batch_job(), line->replaced, line->why_new);
     else if (!allows)
         say("job %s is not requeued: the task has saved nothing new in %d allocations", batch_job(),

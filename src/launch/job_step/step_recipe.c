@@ -324,7 +324,7 @@ void step_recipe_conclude(struct job_step *step)
 {
     if (step->recipe.run.is_declined)
         snprintf(step->recipe.text, sizeof step->recipe.text,
-                 "nothing is saved, so a resume begins anew");
+                 "nothing is saved, so a resume starts over");
     correct_stop(step);
     step->task->watch.status.step_count = RUNDIR_ENDLESS_STEPS; /* The members count no steps. */
 }

@@ -407,7 +407,7 @@ static void tell_outage(struct supervision *s, uint32_t pause_s, bool is_new)
         task_say(&s->task, "onward: %s", text);
     /* Unlike most outages, this one lasts until the user acts. */
     if (is_new && (s->cause.errno_value == ENOSPC || s->cause.errno_value == EDQUOT))
-        task_say(&s->task, "warning: %s: waiting at most %s for room",
+        task_say(&s->task, "warning: %s: waiting at most %s for disk space",
                  strerror(s->cause.errno_value), limit);
     show_waiting(s, text, is_new);
 }

@@ -348,7 +348,7 @@ static int find_exit_status(const struct exits *exits)
 int monitor_find_unrecorded_end(const struct monitor *monitor, char *text, size_t text_bytes)
 {
     if (has_given_up_commands(monitor)) {
-        snprintf(text, text_bytes, "no room came in the run directory");
+        snprintf(text, text_bytes, "no disk space came free in the run directory");
         return EXIT_RESUMABLE;
     }
     if (plain_lacks_room(monitor->plain, text, text_bytes))

@@ -94,7 +94,7 @@ static void pass_over(struct onward *ow, const struct change_report *reports, in
     char lost[64];
     snprintf(lost, sizeof lost, "%s was lost as it read it", message_text(MESSAGE_A_WORKER));
     const char *why = any ? any->warning : lost;
-    control_warn(ow, "the checkpoint of step %lld is passed over: %.255s",
+    control_warn(ow, "the checkpoint of step %lld is skipped: %.255s",
                  (long long)control->saved.bad_step, why);
     if (damaged && !control_is_fenced(ow))
         checkpoint_mark_failed(ow->run.path, control->saved.bad_step, why, NULL);
@@ -155,9 +155,9 @@ static void fail_for_unread(struct onward *ow)
 {
     static const char in_short[] = "; resume without that host, or with another --local-dir";
     static const char in_full[] = "; nothing was removed: resume once it can be read, or without "
-                                  "that host, or with another --local-dir to begin anew";
+                                  "that host, or with another --local-dir to start over";
     static const char for_input[] = "; nothing was removed: resume with the program of before, or "
-                                    "with another --local-dir to begin anew";
+                                    "with another --local-dir to start over";
     static const char for_damage[] = "; nothing was removed: delete the wrong one and resume";
     char text[REPORT_TEXT_BYTES];
     bool is_input = ow->control->saved.unread_code != ONWARD_ERR_IO;
@@ -186,7 +186,7 @@ void control_refuse_to_start_over(struct onward *ow)
     char text[REPORT_TEXT_BYTES];
     snprintf(text, sizeof text,
              "none of the %u checkpoints of task %.63s can be read whole (`onward ckpt verify' "
-             "says why) and nothing was removed; `onward ckpt rm --force' would, to begin anew",
+             "says why) and nothing was removed; `onward ckpt rm --force' would, to start over",
              control->saved.unusable_count, ow->options.task);
     control_end(ow, ONWARD_ERR_INPUT, text);
 }

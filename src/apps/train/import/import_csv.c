@@ -122,8 +122,7 @@ static void tell_passed_over(const struct csv_import *import, const struct rows 
                     rows->missing_word);
     if (rows->header_count > 0)
         import_tell(import->options, false,
-                    "%s: the header stands between rows too, and is passed over there (%" PRIu64
-                    " x)",
+                    "%s: the header stands between rows too, and is skipped there (%" PRIu64 " x)",
                     rows->table->path, rows->header_count);
     if (rows->unknown_count > 0)
         import_tell(import->options, true,

@@ -45,8 +45,8 @@ static uint32_t skip_titles(const struct table *table, const struct sample *samp
             return head;
         struct field field = field_next(&table->style, &at, line->end);
         if (filled == 1)
-            import_tell(options, false, "%s:%" PRIu64 ": \"%s\" is passed over as a title",
-                        table->path, line->number, field_shown(&field, shown));
+            import_tell(options, false, "%s:%" PRIu64 ": \"%s\" is skipped as a title", table->path,
+                        line->number, field_shown(&field, shown));
     }
     return below > 1 ? sample->count - 1 : 0;
 }
@@ -164,7 +164,7 @@ static uint32_t skip_groups(const struct table *table, const struct sample *samp
     if (options->header == IMPORT_HEADER_NO || !sample_is_units(sample, head + 1, &table->style) ||
         count_filled(line, &table->style) >= count_filled(line + 1, &table->style))
         return head;
-    import_tell(options, false, "%s:%" PRIu64 ": is passed over, as it names groups of columns",
+    import_tell(options, false, "%s:%" PRIu64 ": is skipped, as it names groups of columns",
                 table->path, line->number);
     return head + 1;
 }
@@ -210,7 +210,7 @@ static uint32_t count_head_lines(const struct table *table, const struct sample 
 {
     if (!table->has_header || !sample_is_units(sample, head + 1, &table->style))
         return table->has_header;
-    import_tell(options, false, "%s:%" PRIu64 ": is passed over, as it holds the units of columns",
+    import_tell(options, false, "%s:%" PRIu64 ": is skipped, as it holds the units of columns",
                 table->path, sample->lines[head + 1].number);
     return 2;
 }

@@ -132,7 +132,7 @@ END
 touch stop.a
 allocate 7 0 SLURM_JOB_DEPENDENCY=singleton || [ $? = 75 ] || fail "expected the exit status 75"
 allocate 8 0 SLURM_JOB_DEPENDENCY=singleton; says 'task work-7 goes on'
-allocate 9 0 SLURM_JOB_DEPENDENCY=singleton; says 'job 9 begins anew'; ran a; requeued 0
+allocate 9 0 SLURM_JOB_DEPENDENCY=singleton; says 'job 9 starts a new task'; ran a; requeued 0
 
 # Each job of a chain gets the data of its own time, while a requeued job keeps its first data.
 now=$(date +%s)

@@ -11,7 +11,7 @@ host n1 noisy; over hosts:noisy 0; used 1 n0:1,n1:1; silent_about 'host n1'
 host n1 dead; over hosts:first-dead 0; used 1 n0:1; says 'host n1: cannot be reached: agent: n1 is dead'
 says 'going on with 1 of 2 hosts'; says 'no answer from n1'
 over hosts:too-few-first 2 --min 2; lines 1
-says '^onward: --hosts: host n1: cannot be reached: agent: n1 is dead; 1 of 2 hosts can be used, with room for 1 worker: expected room for at least 2 (--min)$'
+says '^onward: --hosts: host n1: cannot be reached: agent: n1 is dead; 1 of 2 hosts can be used, with slots for 1 worker: expected at least 2 (--min)$'
 [ ! -e "$work/too-few-first" ] || fail "too-few-first: a start that was refused left a run directory"
 printf 'n1 slots=2\n' >"$work/list"; run hosts:too-few-file 2 --hostfile "$work/list" --agent "$agent -x"; lines 1
 says "^onward: $work/list: host n1: cannot be reached"

@@ -14,7 +14,7 @@ healthy; (cd "$work" && STORY=hosts "$onward" resume first-in-vain >out 2>err) |
 host n1 dead; (comes_true 40 grep -qs 'waiting 600 s' "$work/out" "$work/err"; healthy) & over hosts:first-heals 0 --min 2 --wait 600; used 1 n0:1,n1:1
 host n1 unknown; over hosts:unknown 2 --min 2 --wait 600; lines 1; says '^onward: --hosts: host n1: .*Could not resolve'
 [ ! -e "$work/unknown" ] || fail "unknown: a start that was refused left a run directory"
-host n1 dead; over hosts:unfit 2 --min 3 -n 3 --wait 600; says '^onward: --hosts: host n1: .*room for at least 3'
+host n1 dead; over hosts:unfit 2 --min 3 -n 3 --wait 600; says '^onward: --hosts: host n1: .*expected at least 3'
 healthy; (comes_true 40 is_waiting host-heals; healthy) & over host-heals 0 --min 2 --wait 600; relaunches 1; used 2 n0:1,n1:1
 # While it waits the launcher hears the file, operators, and what wants it to stop.
 printf 'n0 slots=1\nn1 slots=1\n' >"$work/list"

@@ -233,7 +233,7 @@ END_TEST
 static const struct {
     const char *text, *line;
 } lines[] = {
-    {"a,b,class\ncm,kg,\n1,2.5,0\n3,4.5,1\n", ":2: is passed over, as it holds the units"},
+    {"a,b,class\ncm,kg,\n1,2.5,0\n3,4.5,1\n", ":2: is skipped, as it holds the units"},
     {"a,b,class\n1,2,small\n3,4,large\n5,6,Small\n", "\"Small\" and \"small\" are two classes"},
     {"a,b,class\n1,2,M\u00d6WE\n3,4,M\u00f6we\n",
      "\"M\u00d6WE\" and \"M\u00f6we\" are two classes"},
