@@ -220,7 +220,7 @@ static const struct option_row rows[] = {
      "also start a program again that onward cannot save; any other is requeued by default",
      FIELD(TYPE_FLAG, requeue), .span = SPAN_START},
     {"no-requeue", NULL, GROUP_JOB,
-     "never requeue the job: end with exit status 75, and let the job script go on",
+     "never requeue the job: end with exit status 75, and let the job script continue",
      FIELD(TYPE_FLAG, no_requeue), .span = SPAN_COMMAND},
     {"give-back", NULL, GROUP_JOB,
      "start again without hosts that Slurm drains, and give them back",

@@ -187,7 +187,7 @@ static const struct argp top_argp = {
     .parser = parse_top,
     .args_doc = "[TASK]",
     .doc =
-        "Shows TASK, or all tasks, in the terminal as they go on: progress, metrics, hosts and "
+        "Shows TASK, or all tasks, in the terminal as they run: progress, metrics, hosts and "
         "the last events. Keys stop a task, take a checkpoint, drain a host or change the number "
         "of workers; each asks first. Without a terminal it prints one picture.",
 };
@@ -350,4 +350,4 @@ static int top_main(int argc, char **argv)
     return code == ONWARD_OK ? exit_code : say_error(&error);
 }
 
-const struct verb verb_top = {"top", "watch tasks in the terminal as they go on", top_main};
+const struct verb verb_top = {"top", "watch tasks in the terminal as they run", top_main};

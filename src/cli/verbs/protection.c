@@ -31,12 +31,12 @@ static const char *judge(const struct rundir *rundir, const struct task_record *
     if (kind->counts_commands)
         return "a command that has ended does not run again";
     if (has_own_restart(rundir, record))
-        return "a restart goes on from the program's own restart files";
+        return "a restart resumes from the program's own restart files";
     if (has_copy && !kind->is_plain && !kind->counts_seconds)
         return "its state is saved";
     if (standing->owned && status->step > 0 && !kind->is_plain && !kind->counts_seconds &&
         !task_record_has_fixed_ranks(record) && status->workers > 1)
-        return "if a worker fails, the others go on";
+        return "if a worker fails, the others continue";
     *holds = false;
     if (kind->is_plain || kind->counts_seconds)
         return "onward saves no state of this program, which restarts from its own files or from "

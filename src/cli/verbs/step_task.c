@@ -15,7 +15,7 @@ enum { KEY_RECIPE = 0x7100, KEY_NO_RECIPE };
 
 static const struct argp_option recipe_table[] = {
     {"recipe", KEY_RECIPE, "NAME", 0,
-     "how the code stops and goes on from its own restart files: a recipe's name or file", 0},
+     "how the code stops and resumes from its own restart files: a recipe's name or file", 0},
     {"no-recipe", KEY_NO_RECIPE, NULL, 0, "use no recipe, even if one fits the command", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 

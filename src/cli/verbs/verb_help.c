@@ -14,7 +14,7 @@ static int list_verbs(const struct verb *const *verbs)
 {
     puts("Usage: onward VERB [OPTION...] [ARGUMENT...]\n"
          "Keeps a training or an MPI program going when a process or a host dies.\n"
-         "A program goes on in one of three ways: it re-ranks, restarts from memory, or\n"
+         "A program recovers in one of three ways: it re-ranks, restarts from memory, or\n"
          "restarts from its own files.");
     for (; *verbs; verbs++)
         if ((*verbs)->name)

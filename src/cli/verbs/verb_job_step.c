@@ -96,7 +96,7 @@ static int srun_main(int argc, char **argv)
         .args_doc = "[OPTION OF SRUN...] COMMAND [ARGUMENT...]",
         .doc =
             "Runs srun with these arguments, and saves the training of PyTorch in its step. After "
-            "a failure or a time limit, the training goes on from where it was. The workers of a "
+            "a failure or a time limit, the training resumes from where it was. The workers of a "
             "program with onward.h re-rank instead.",
         .children = children};
     if (!plain_run_is_wanted() && srun_line_reranks(argc, argv))

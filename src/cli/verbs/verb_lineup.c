@@ -89,7 +89,7 @@ static const struct argp scale_argp = {
     .options = scale_table,
     .parser = parse_lineup,
     .args_doc = "TASK N",
-    .doc = "Makes TASK go on with N workers, or as many as its hosts can run, and waits "
+    .doc = "Makes TASK continue with N workers, or as many as its hosts can run, and waits "
            "until it does (--wait, default 10 s).",
     .children = children,
 };
@@ -358,7 +358,7 @@ static int undrain_main(int argc, char **argv)
     return run_verb(&undrain_argp, "onward undrain", argc, argv);
 }
 
-const struct verb verb_scale = {"scale", "ask a task to go on with so many workers", scale_main};
+const struct verb verb_scale = {"scale", "change the number of workers of a task", scale_main};
 const struct verb verb_drain = {"drain", "take a host or a worker of a task out of use",
                                 drain_main};
 const struct verb verb_undrain = {"undrain", "let a drained host or worker work again",

@@ -118,7 +118,7 @@ static const struct argp resume_argp = {
     .options = option_table,
     .parser = parse_resume,
     .args_doc = "[TASK]",
-    .doc = "Goes on with TASK from its newest checkpoint, as it was started, except for what the "
+    .doc = "Resumes TASK from its newest checkpoint, as it was started, except for what the "
            "options say.",
     .children = children,
 };
@@ -205,5 +205,4 @@ static int resume_main(int argc, char **argv)
     return exit_code;
 }
 
-const struct verb verb_resume = {"resume", "go on with a task that was stopped or died",
-                                 resume_main};
+const struct verb verb_resume = {"resume", "continue a task that was stopped or died", resume_main};

@@ -174,9 +174,9 @@ static int print_table(const struct rundir *rundir, const char *task,
     row("task", task);
     row("state", standing->state);
     if (*standing->left_by)
-        printf("%-12s job %s has ended, and this task is unfinished: `onward resume %s' goes on "
-               "with it\n",
-               "left behind", standing->left_by, task);
+        printf(
+            "%-12s job %s has ended, and this task is unfinished: `onward resume %s' resumes it\n",
+            "left behind", standing->left_by, task);
     row("directory", rundir_path(rundir));
     printf("%-12s %s, and %s of copies in the memory of this host\n", "takes",
            progress_bytes(standing->disk_bytes, disk),

@@ -26,7 +26,7 @@ static const struct argp script_argp = {
     .args_doc = "SCRIPT [ARGUMENT...]",
     .doc = "Takes the place of torchrun, with its options. Copies the variables of the unchanged "
            "SCRIPT "
-           "now and then. After a failure all ranks start again, and go on from that step.",
+           "now and then. After a failure all ranks start again, and resume from that step.",
     .children = torchrun_line_children,
 };
 
