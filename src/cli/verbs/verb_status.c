@@ -43,7 +43,8 @@ static error_t parse_status(int key, char *text, struct argp_state *state)
 
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};
 static const struct argp_option table[] = {
-    {"members", 'm', NULL, 0, "show who the members of TASK are", 0}, {NULL, 0, NULL, 0, NULL, 0}};
+    {"members", 'm', NULL, 0, "list the processes of TASK, each with its ID", 0},
+    {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp status_argp = {
     .options = table,
     .parser = parse_status,
@@ -113,7 +114,7 @@ static void print_workers(const struct run_status *status)
     if (status->draining)
         printf("%u drained, ", status->draining);
     if (status->vacant)
-        printf("%u vacant, ", status->vacant);
+        printf("%u without a program, ", status->vacant);
     printf("%u lost\n", status->losses);
     progress_slow(&status->slow, text, sizeof text);
     if (status->slow.count)
@@ -173,9 +174,9 @@ static int print_table(const struct rundir *rundir, const char *task,
     row("task", task);
     row("state", standing->state);
     if (*standing->left_by)
-        printf("%-12s job %s has ended, and this task is unfinished: `onward resume %s' goes on "
-               "with it\n",
-               "left behind", standing->left_by, task);
+        printf(
+            "%-12s job %s has ended, and this task is unfinished: `onward resume %s' resumes it\n",
+            "left behind", standing->left_by, task);
     row("directory", rundir_path(rundir));
     printf("%-12s %s, and %s of copies in the memory of this host\n", "takes",
            progress_bytes(standing->disk_bytes, disk),
@@ -188,10 +189,8 @@ static int print_table(const struct rundir *rundir, const char *task,
                    (long long)status->step_count);
         else if (status->step < RUNDIR_ENDLESS_STEPS)
             printf("%-12s %lld s\n", "running for", (long long)status->step);
-        if (!has_fixed_ranks) {
-            number_row("incarnation", status->incarnation);
-            number_row("lineup", status->epoch);
-        }
+        if (!has_fixed_ranks)
+            number_row("starts", status->incarnation);
         print_checkpoints(status, standing->owned);
         print_metrics(status);
         if (standing->owned)
