@@ -404,5 +404,5 @@ EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/la
 	scripts/bootstrap scripts/build scripts/conda-forge scripts/private scripts/setup scripts/setup-linters scripts/setup-pypi scripts/check scripts/quickstart scripts/check-format \
 	scripts/site doc/site/build.py doc/site/references.py doc/site/style.css \
 	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/fuzz/inputs
-EXTRA_DIST += tests/README.md tests/allowed-skips tests/conftest.py tests/sample tests/suites.py tests/suites.txt tests/codes tests/gpu tests/lab \
+EXTRA_DIST += tests/README.md tests/allowed-skips tests/choice.py tests/ci.txt tests/conftest.py tests/suites.py tests/suites.txt tests/times.txt tests/codes tests/gpu tests/lab \
 	tests/mpi tests/packages tests/python tests/script tests/slurm tests/soak tests/sources

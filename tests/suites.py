@@ -14,22 +14,23 @@ import time
 from pathlib import Path
 from typing import Counter, Dict, Iterator, List, NamedTuple, Optional, Set, Tuple
 
-SOURCE = Path(__file__).resolve().parent.parent
+from choice import SOURCE, Candidate, Plan, day_of_head, git, make_plan, output_of, read_times, record_times
+
 SCOPES = "fast", "short", "ci", "all"
 EXTENSIONS = ".mpi", ".lab", ".slurm", ".check"  # Automake drops these from the name of a log.
 CORES = len(os.sched_getaffinity(0))
 # How many tests of a company run at once. Most tests wait for half of their time.
 AT_ONCE = {"any": int(os.environ.get("TESTS_AT_ONCE", CORES + 2)), "cluster": 4, "alone": 1}
+AT_ONCE_ON_TWO_CORES = {**AT_ONCE, "any": 4}  # CI plans with these, so each machine chooses the same tests.
 
 
 class Test(NamedTuple):
     path: str
     variant: str
     scope: str
-    period: int  # In its own scope the test runs in one sample of so many.
     part: str
     company: str
-    settings: List[str]
+    settings: Tuple[str, ...]
 
     @property
     def target(self) -> str:
@@ -41,17 +42,13 @@ class Test(NamedTuple):
         stem, extension = os.path.splitext(self.target)
         return Path((stem if extension in EXTENSIONS else self.target) + ending)
 
+    @property
+    def name(self) -> str:
+        return str(self.file("")).removeprefix("tests/")
+
 
 def say(text: str) -> None:
     print(f"check: {text}", flush=True)
-
-
-def output_of(*command: str) -> str:
-    """Is empty if the command is missing or fails."""
-    try:
-        return subprocess.run(command, capture_output=True, check=True, text=True, errors="replace").stdout
-    except (OSError, subprocess.CalledProcessError):
-        return ""
 
 
 def find_tests() -> List[str]:
@@ -66,39 +63,37 @@ def read_table(paths: List[str]) -> Iterator[Test]:
     for number, line in enumerate((SOURCE / "tests/suites.txt").read_text().splitlines(), 1):
         if not (words := shlex.split(line, comments=True)):
             continue
-        scope = re.fullmatch(rf"({'|'.join(SCOPES)})(?:/([1-9]\d*))?", words[1]) if len(words) >= 4 else None
         pattern, _, variant = words[0].partition(":")
         matches = fnmatch.filter(paths, f"tests/{pattern}") or fnmatch.filter(paths, pattern)
-        if not scope or words[3] not in AT_ONCE or words[4:] and not variant or \
-                not matches and pattern.endswith(EXTENSIONS):
+        if len(words) < 4 or words[1] not in SCOPES or words[3] not in AT_ONCE or \
+                words[4:] and not variant or not matches and pattern.endswith(EXTENSIONS):
             sys.exit(f"check: tests/suites.txt:{number}: expected a test that exists, its scope, part and "
                      "company, and settings only behind TEST:VARIANT")
         for path in matches:
             if (path, variant) not in placed:
                 placed |= {(path, variant), (path, "")}
-                yield Test(path, variant, scope[1], int(scope[2] or 1), words[2], words[3], words[4:])
+                yield Test(path, variant, words[1], words[2], words[3], tuple(words[4:]))
     if lost := [path for path in paths if (path, "") not in placed]:
         sys.exit(f"check: tests/suites.txt has no row for {lost[0]}")
 
 
-def choose(tests: List[Test], scope: str, sample: int) -> Iterator[Test]:
-    """Neighbours in the table take turns, so each sample costs about the same."""
-    turns: Counter[Tuple[int, str]] = collections.Counter()
-    for test in tests:
-        if test.scope == scope:
-            turns[test.period, test.company] += 1
-            if (turns[test.period, test.company] + sample) % test.period == 0:
-                yield test
-        elif SCOPES.index(test.scope) < SCOPES.index(scope):
-            yield test
+def choose(table: List[Test], scope: str, sample: int) -> Tuple[List[Test], Optional[Plan]]:
+    """The longest tests stand first, so that no core idles at the end. Lone ones keep their order."""
+    tests = [test for test in table if SCOPES.index(test.scope) <= SCOPES.index(scope)]
+    times_s, plan = read_times(), None
+    if scope == "ci":
+        candidates = [Candidate(test.name, test.path, test.company, test.scope == "fast") for test in tests]
+        plan = make_plan(candidates, AT_ONCE_ON_TWO_CORES, sample)
+        tests = [test for test in tests if test.name in plan.reasons]
+    tests.sort(key=lambda test: 0 if test.company == "alone" else -times_s.get(test.name, sys.maxsize))
+    return tests, plan
 
 
 def describe_sources() -> str:
     """Is empty outside of a git checkout."""
-    git = "git", "-C", str(SOURCE)
-    new = output_of(*git, "ls-files", "-z", "--others", "--exclude-standard").split("\0")[:-1]
-    return output_of(*git, "rev-parse", "HEAD") + output_of(*git, "diff", "--binary", "HEAD") + \
-        (output_of(*git, "hash-object", "--", *new) + repr(new) if new else "")
+    new = git("ls-files", "-z", "--others", "--exclude-standard").split("\0")[:-1]
+    return git("rev-parse", "HEAD") + git("diff", "--binary", "HEAD") + \
+        (git("hash-object", "--", *new) + repr(new) if new else "")
 
 
 def forget_results(tests: List[Test], is_all: bool) -> None:
@@ -148,21 +143,40 @@ def judge(test: Test, scope: str) -> str:
     return "skipped"
 
 
+def measure(tests: List[Test]) -> Dict[Test, int]:
+    """A log is made as its test begins. A file system that does not tell when gives no times."""
+    ended = [test for test in tests if read_result(test)]
+    rows = output_of("stat", "-c", "%W %Y", "--", *(str(test.file(".log")) for test in ended)).splitlines()
+    spans = (map(int, row.split()) for row in rows)
+    return {test: ended_s - born_s for test, (born_s, ended_s) in zip(ended, spans) if born_s}
+
+
 def tell_dearest(tests: List[Test]) -> None:
-    """A log is made as its test begins. The first line of a scenario's log has its processor time."""
-    logs = [str(test.file(".log")) for test in tests if read_result(test)]
-    times: Dict[str, int] = {}
-    for log, row in zip(logs, output_of("stat", "-c", "%W %Y", "--", *logs).splitlines()):
-        born_s, ended_s = map(int, row.split())
-        with open(log, errors="replace") as file:
+    """The first line of a scenario's log has its processor time."""
+    rows = []
+    for test, seconds in sorted(measure(tests).items(), key=lambda each: -each[1]):
+        with open(test.file(".log"), errors="replace") as file:
             spent = re.findall(r"(\d+)m([\d.]+)s", file.readline())
-        processor_s = sum(60 * int(minutes) + float(seconds) for minutes, seconds in spent)
-        name = log.removesuffix(".log") + (f" ({processor_s:.0f} s of processor time)" if spent else "")
-        times[name] = ended_s - born_s if born_s else 0
-    rows = [f"{seconds:5} s  {name}\n" for name, seconds in sorted(times.items(), key=lambda each: -each[1])]
+        processor_s = sum(60 * int(minutes) + float(rest_s) for minutes, rest_s in spent)
+        remark = f" ({processor_s:.0f} s of processor time)" if spent else ""
+        rows.append(f"{seconds:5} s  {test.name}{remark}\n")
     Path("check-logs/times").write_text("".join(rows))
     say("the ten dearest tests, by the clock and beside others (all are in check-logs/times):")
     print("".join(rows[:10]), end="")
+
+
+def record(table: List[Test], scope: str) -> None:
+    """Under --all, pytest and the checks of the sources run more cases than in CI."""
+    passed = [test for test in table if read_result(test) == "PASS" and
+              not (scope == "all" and (test.variant or test.part == "sources"))]
+    times_s = {test.name: seconds for test, seconds in measure(passed).items()}
+    record_times(times_s, [test.name for test in table])
+
+
+def describe_plan(plan: Plan) -> str:
+    further = sum(reason != "always" for reason in plan.reasons.values())
+    return f"{len(plan.reasons) - further} tests run always, and {further} for the changed files: " \
+        f"about {plan.estimate_s() / 60:.0f} minutes on two cores"
 
 
 def main() -> int:
@@ -172,18 +186,29 @@ def main() -> int:
     parser.add_argument("--part", help="run only this part")
     parser.add_argument("--resume", action="store_true", help="keep the results of the last run of `all'")
     parser.add_argument("--list", action="store_true", help="print the tests, and run none")
+    parser.add_argument("--installs", action="store_true", help="print what the chosen tests of `ci' need")
+    parser.add_argument("--record", action="store_true", help="put the last run's times in tests/times.txt")
     options = parser.parse_args()
     os.chdir(options.build)
     table, scope, begun_s = list(read_table(find_tests())), options.scope, time.monotonic()
     if options.part not in (None, *(parts := dict.fromkeys(test.part for test in table))):
         parser.error(f"--part {options.part}: expected one of {', '.join(parts)}")
-    sample = os.environ.pop("ONWARD_TEST_SAMPLE", "") or (SOURCE / "tests/sample").read_text().strip()
+    sample = os.environ.pop("ONWARD_TEST_SAMPLE", "") or str(day_of_head())
     if not sample.isdecimal():
-        parser.error(f"the sample {sample!r}, of ONWARD_TEST_SAMPLE or tests/sample: expected a whole number")
-    tests = table if scope == "all" else list(choose(table, scope, int(sample)))
+        parser.error(f"ONWARD_TEST_SAMPLE is {sample!r}: expected a whole number")
+    tests, plan = choose(table, scope, int(sample))
     wanted = [test for test in tests if options.part in (None, test.part)]
+    if options.record:
+        record(table, scope)
+    if options.installs and plan:
+        print(*plan.installs())
     if options.list:
-        print("\n".join(f"{test.target} {test.company}" for test in wanted))
+        for test in wanted:
+            remark = f" {plan.time_s(test.name)} s, {plan.reasons[test.name]}" if plan else ""
+            print(f"{test.target} {test.company}{remark}")
+    if plan and not options.installs and not options.record:
+        say(describe_plan(plan))
+    if options.record or options.installs or options.list:
         return 0
 
     Path("check-logs").mkdir(exist_ok=True)
@@ -194,8 +219,7 @@ def main() -> int:
         parser.error("cannot resume: these sources have no run of --all. Start without --resume")
     if scope != "all":
         os.environ["ONWARD_TEST_SAMPLE"] = sample
-        say(f"tests/sample chooses the tests that take turns. "
-            f"ONWARD_TEST_SAMPLE={sample} repeats this choice, also for a single test")
+        say(f"ONWARD_TEST_SAMPLE={sample} repeats this choice of tests and cases, also for a single test")
     counts: Counter[str] = collections.Counter()
     for company in AT_ONCE:
         if left := [test for test in wanted if test.company == company and not read_result(test)]:

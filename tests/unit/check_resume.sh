@@ -1,14 +1,14 @@
 #!/bin/sh
-# tests/suites.py runs what its table says: by scope, sample, part and company. --resume runs what an interruption has left,
-# forgets no failure, and refuses other sources. A skip that is not listed fails.
-# The script runs in a repository of its own, in which make is a double.
+# tests/suites.py runs what its table says: by scope, part and company. CI takes the tests of the changed folders, within
+# its budget. --resume runs what an interruption has left, forgets no failure, and refuses other sources.
+# A skip that is not listed fails. The script runs in a repository of its own, in which make is a double.
 set -eu
 command -v git >/dev/null || { echo "git is not installed"; exit 77; }
 unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE ONWARD_TEST_SAMPLE TESTS_AT_ONCE # A hook of git sets these to the real repository.
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$work/bin" "$work/build/tests" "$work/tests"
-cp "${srcdir:-.}/tests/suites.py" "$work/tests"
+cp "${srcdir:-.}/tests/suites.py" "${srcdir:-.}/tests/choice.py" "$work/tests"
 cd "$work"
 cat >bin/make <<'END'
 #!/bin/sh
@@ -31,16 +31,27 @@ cat >tests/suites.txt <<'END'
 unit        fast   units  any
 timed.mpi   short  one    alone
 cases.mpi:a ci     one    any      'WORDS=two words'
-host?.lab   ci/2   lab    cluster
+host?.lab   ci     lab    cluster
 *.mpi       all    one    any
 END
 touch tests/timed.mpi tests/long.mpi tests/host1.lab tests/host2.lab
 echo 'echo "$WORDS,${ONWARD_TEST_SAMPLE:-all}"' >tests/cases.mpi
 printf '# a reason\n\n^all host1: the log of host1\n' >tests/allowed-skips
-echo 5 >tests/sample
+cat >tests/ci.txt <<'END'
+budget 100
+always: cases-a
+install browser 5: timed
+one/: timed
+two/: host*
+END
+printf '%s\n' 'cases-a 50' 'host1 40' 'host2 30' 'long 9' 'timed 30' 'unit 60' >tests/times.txt
+mkdir one two
 echo /build >.gitignore
-commit() { git -c user.name=test -c user.email=test@example.invalid -c commit.gpgsign=false commit -q --allow-empty -m test; }
-git init -q . && git add . && commit
+commit() { # [DAY]
+    git add . && GIT_COMMITTER_DATE="@$((${1:-20009} * 86400 + 43200)) +0000" \
+        git -c user.name=test -c user.email=test@example.invalid -c commit.gpgsign=false commit -q --allow-empty -m test
+}
+git init -q . && commit 20000
 
 fail() { echo "FAIL: $*"; cat build/output; exit 1; }
 # expect STATUS TESTS ARGUMENTS [VARIABLE...]: it ends with that status, and has run those tests
@@ -55,13 +66,32 @@ expect() {
 }
 expect 0 unit fast
 expect 0 'unit timed-alone' short SKIPPING=timed
-expect 0 'unit cases-a=two words,7 host1 timed-alone' ci ONWARD_TEST_SAMPLE=7
-grep -q ONWARD_TEST_SAMPLE=7 build/output || fail "the log does not tell how to repeat the sample"
-expect 0 'unit cases-a=two words,8 host2 timed-alone' ci ONWARD_TEST_SAMPLE=8
+# Without an earlier day in the history, all counts as changed. The first row chooses first, and leaves no room.
+expect 0 'unit cases-a=two words,20000 timed-alone' ci
+grep -q ONWARD_TEST_SAMPLE=20000 build/output || fail "the log does not tell how to repeat the choice"
+expect 0 '' 'ci --installs'
+[ "$(cat build/output)" = browser ] || fail "expected the install of the chosen test"
+commit 20001
+expect 0 'unit cases-a=two words,20001' ci
+expect 0 '' 'ci --installs'
+[ -z "$(cat build/output)" ] || fail "expected no install"
+touch two/file
+expect 0 'unit cases-a=two words,20001 host1 host2' ci
+commit 20001 && commit 20001
+expect 0 'unit cases-a=two words,20001 host1 host2' ci
+commit 20002
+expect 0 'unit cases-a=two words,20002' ci
+expect 0 'unit cases-a=two words,20001 host1 host2' ci ONWARD_TEST_SAMPLE=20001
 expect 2 '' ci ONWARD_TEST_SAMPLE=x
-expect 0 'unit cases-a=two words,5 host1 timed-alone' ci
-commit
-expect 0 'unit cases-a=two words,5 host1 timed-alone' ci
+# A changed test runs, if it fits into a third of the free time.
+sed -i 's/budget 100/budget 160/' tests/ci.txt
+echo | tee tests/host1.lab >tests/host2.lab
+expect 0 'unit cases-a=two words,20002 host2' ci
+if [ "$(stat -c %W tests/ci.txt)" != 0 ]; then
+    expect 0 '' 'ci --record'
+    grep -qx 'host1 40' tests/times.txt && ! grep -qx 'host2 30' tests/times.txt || fail "expected a new time only for what has run"
+fi
+git checkout -q .
 
 first='unit cases-a=two words,all long host1' rest='host2 timed-alone'
 expect 2 '' 'all --resume'
