@@ -36,6 +36,15 @@ def _chain(error: Optional[BaseException]) -> Iterator[BaseException]:
         error = error.__cause__ or error.__context__
 
 
+def is_debuggers_quit(error: Optional[BaseException]) -> bool:
+    """pdb raises BdbQuit, which a framework may wrap. From Python 3.14 on it calls sys.exit()."""
+    for each in _chain(error):
+        modules = [frame.f_globals.get("__name__") for frame, _ in traceback.walk_tb(each.__traceback__)]
+        if type(each).__name__ == "BdbQuit" or isinstance(each, SystemExit) and "pdb" in modules[-2:]:
+            return True
+    return False
+
+
 def _errno_of(error: BaseException) -> int:
     """A DataLoader, and many clients of services, pass on only the text of an error."""
     if isinstance(error, socket.gaierror):

@@ -119,10 +119,11 @@ class Member:
     def tell_failure(self, exit_status: int) -> None:
         """Call this while the exception that ends the script is handled. The message may vary."""
         error = sys.exc_info()[1]
+        stage = ON_PURPOSE if errors.is_debuggers_quit(error) else self.stage
         if isinstance(error, SystemExit) and error.__context__:  # as torch.multiprocessing ends a process
             error = error.__context__
         raised = f"{type(error).__name__}{errors.place(error)}"
-        self.say(FAILS, f"the script raises {raised}\0{raised}", self.stage, exit_status, errors.cause(error))
+        self.say(FAILS, f"the script raises {raised}\0{raised}", stage, exit_status, errors.cause(error))
 
     def fail_restore(self, text: str) -> NoReturn:
         """Ends this start after an error in onward's own code, which the script must not catch."""
