@@ -182,8 +182,13 @@ int follower_run(struct rundir *rundir, struct follower_settings settings)
     sigprocmask(SIG_BLOCK, &signals, NULL);
     follower.rundir = rundir;
     task_viewer_init(&follower.viewer, settings.is_quiet);
-    if (rundir_has_fixed_ranks(rundir))
-        task_viewer_tell_ranks(&follower.viewer, false);
+    struct task_record record = {.task = NULL};
+    if (rundir_read_task(rundir, &record, NULL) == ONWARD_OK) {
+        follower.viewer.has_ranks = task_kind_of(&record)->has_ranks;
+        if (task_record_has_fixed_ranks(&record))
+            task_viewer_tell_ranks(&follower.viewer, false);
+    }
+    task_record_clear(&record);
     output_init(&follower.output, &follower.viewer.viewer, STDOUT_FILENO, -1);
     watch_start(&follower.watch, rundir, settings.shown_incarnations + 1);
     for (bool runs = true, has_asked = false; runs;) {

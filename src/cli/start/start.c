@@ -222,8 +222,7 @@ static void open_viewer(struct task_viewer *viewer, const struct launch_options 
     viewer->has_ranks = task_kind_of(record)->has_ranks;
     viewer->counts_seconds = task_kind_of(record)->counts_seconds;
     viewer->keeps_stdout = options->json;
-    if (task_kind_of(record)->has_user_program)
-        viewer->viewer.bytes = task_viewer_show_bytes;
+    viewer->viewer.takes_raw_output = task_kind_of(record)->has_user_program;
     if (task_record_has_fixed_ranks(record))
         task_viewer_tell_ranks(viewer, task_record_has_job_step(record));
 }

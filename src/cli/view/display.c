@@ -66,6 +66,8 @@ void display_line(struct display *display, const char *text)
 
 void display_warning(struct display *display, const char *text)
 {
+    if (display->is_in_bar)
+        display_bytes(display, STDERR_FILENO, "\n", 1);
     display_output(display, STDERR_FILENO, text, strlen(text));
 }
 
@@ -87,6 +89,8 @@ void display_bytes(struct display *display, int fd, const char *bytes, size_t si
 {
     display_clear(display);
     write_all(fd, bytes, size);
+    if (size > 0 && fd == STDERR_FILENO)
+        display->is_in_bar = bytes[size - 1] != '\n';
     if (size > 0)
         display->is_in_line = bytes[size - 1] != '\n' && display->terminal && isatty(fd);
 }

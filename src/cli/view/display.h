@@ -13,6 +13,7 @@ struct display {
     bool terminal;   /* standard error is a terminal */
     bool live;       /* the live line is on the screen */
     bool is_in_line; /* The program's last line is unfinished, and the live line would erase it. */
+    bool is_in_bar;  /* Standard error has an unfinished line, which onward's own must not join. */
     double next_s;   /* the earliest time for the next status */
     char shown[PROGRESS_LINE_BYTES];
 };

@@ -85,13 +85,13 @@ static void show_output(void *context, int fd, const char *text, size_t bytes)
     }
 }
 
-void task_viewer_show_bytes(void *context, const char *bytes, size_t size)
+static void show_bytes(void *context, int fd, const char *bytes, size_t size)
 {
     struct task_viewer *viewer = context;
     if (viewer->has_ranks)
-        show_ranks(viewer, STDOUT_FILENO, bytes, size);
+        show_ranks(viewer, fd, bytes, size);
     else
-        display_bytes(&viewer->display, STDOUT_FILENO, bytes, size);
+        display_bytes(&viewer->display, fd, bytes, size);
 }
 
 static void turn(void *context)
@@ -105,8 +105,8 @@ static void turn(void *context)
 
 void task_viewer_init(struct task_viewer *viewer, bool quiet)
 {
-    *viewer = (struct task_viewer){
-        .viewer = {viewer, show_event, show_status, show_warning, show_output, turn, NULL}};
+    *viewer = (struct task_viewer){.viewer = {viewer, show_event, show_status, show_warning,
+                                              show_output, turn, show_bytes, false}};
     display_init(&viewer->display, quiet);
 }
 

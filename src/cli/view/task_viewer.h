@@ -29,7 +29,4 @@ void task_viewer_tell_ranks(struct task_viewer *viewer, bool is_job_step);
 /* Shows what has been held back, and takes the live line away. */
 void task_viewer_end(struct task_viewer *viewer, const struct run_status *last);
 
-/* A value for viewer.bytes, which is NULL at first. */
-void task_viewer_show_bytes(void *context, const char *bytes, size_t size);
-
 #endif

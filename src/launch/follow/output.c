@@ -1,5 +1,6 @@
 /* output.c - what mpirun writes, cut into lines. A line longer than the buffer is passed on in
- * pieces. A viewer may take standard output verbatim, apart from mpirun's one message there. */
+ * pieces. A viewer may take standard output verbatim, apart from mpirun's one message there.
+ * A line with a carriage return is a progress bar, and is passed on as it comes. */
 #include "launch/follow/output.h"
 
 #include <errno.h>
@@ -26,7 +27,7 @@ static void show(void *context, const char *text, size_t bytes)
 
 static bool is_verbatim(const struct output *output)
 {
-    return output->target == STDOUT_FILENO && output->viewer->bytes;
+    return output->target == STDOUT_FILENO && output->viewer->takes_raw_output;
 }
 
 /* A help message of mpirun gives its reason first, so its lines are joined. */
@@ -47,6 +48,30 @@ static void note_error(struct output *output)
     }
 }
 
+static void show_bar(struct output *output, const char *bytes, size_t size)
+{
+    if (!output->is_muted)
+        output->viewer->bytes(output->viewer->context, output->target, bytes, size);
+}
+
+static void move_bar(struct output *output)
+{
+    if (output->line_bytes == 0 || is_verbatim(output) || output->noise.block_bytes > 0)
+        return;
+    output->is_in_bar |= memchr(output->line, '\r', output->line_bytes) != NULL;
+    if (!output->is_in_bar)
+        return;
+    show_bar(output, output->line + output->bar_bytes, output->line_bytes - output->bar_bytes);
+    output->bar_bytes = output->line_bytes;
+}
+
+static void end_bar(struct output *output)
+{
+    if (output->is_in_bar)
+        show_bar(output, "\n", 1);
+    output->is_in_bar = false;
+}
+
 static void end_line(struct output *output)
 {
     output->line[output->line_bytes] = '\0';
@@ -61,9 +86,11 @@ static void end_line(struct output *output)
         strstr(words, "MPI_ABORT was invoked") || strstr(words, "called MPI_Abort(");
     if (!*output->lost_host) /* Later reports are about daemons that the restart has killed. */
         noise_lost_host(output->line, output->lost_host, sizeof output->lost_host);
-    if (!is_verbatim(output))
+    if (output->is_in_bar)
+        move_bar(output);
+    else if (!is_verbatim(output))
         noise_line(&output->noise, output->line, output->line_bytes, show, output);
-    output->line_bytes = 0;
+    output->line_bytes = output->bar_bytes = 0;
 }
 
 static void pass_on(const struct output *output, const char *bytes, size_t size)
@@ -71,7 +98,7 @@ static void pass_on(const struct output *output, const char *bytes, size_t size)
     for (size_t at = 0, before, length; at < size; at += before + length) {
         before = noise_find_report(bytes + at, size - at, &length);
         if (before > 0)
-            output->viewer->bytes(output->viewer->context, bytes + at, before);
+            output->viewer->bytes(output->viewer->context, output->target, bytes + at, before);
     }
 }
 
@@ -89,13 +116,17 @@ void output_take(struct output *output, const char *bytes, size_t size)
             output->line[output->line_bytes++] = bytes[i];
         if (bytes[i] == '\n' || output->line_bytes == sizeof output->line - 1)
             end_line(output);
+        if (bytes[i] == '\n')
+            end_bar(output);
     }
+    move_bar(output);
 }
 
 void output_end(struct output *output)
 {
     if (output->line_bytes)
         end_line(output);
+    end_bar(output);
     noise_end(&output->noise, show, output);
 }
 

@@ -14,8 +14,10 @@ struct output {
     struct noise noise;
     char line[OUTPUT_LINE_BYTES];
     size_t line_bytes;
-    char last[256]; /* the newest line that is not empty, for messages */
-    char help[256]; /* the beginning of mpirun's newest help message, which `last` leaves out */
+    size_t bar_bytes; /* so many of these are shown already */
+    bool is_in_bar;   /* The line is a progress bar, which does not wait for its end. */
+    char last[256];   /* the newest line that is not empty, for messages */
+    char help[256];   /* the beginning of mpirun's newest help message, which `last` leaves out */
     char lost_host[256]; /* the host whose daemon mpirun lost, or "" */
     int errno_value;     /* of the newest line with a text of base/outage.h, or 0 */
     double errno_s;      /* when that line came */

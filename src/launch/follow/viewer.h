@@ -21,8 +21,9 @@ struct viewer {
     void (*output)(void *context, int fd, const char *text, size_t bytes);
     /* Called several times a second while mpirun runs. */
     void (*turn)(void *context);
-    /* Unless this is NULL, it gets standard output as it comes, in place of `output`. */
-    void (*bytes)(void *context, const char *bytes, size_t size);
+    /* Gets a progress bar as it comes, in place of `output`. */
+    void (*bytes)(void *context, int fd, const char *bytes, size_t size);
+    bool takes_raw_output; /* All of standard output goes to `bytes`. */
 };
 
 #endif

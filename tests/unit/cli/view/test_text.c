@@ -3,9 +3,10 @@
 #include <check.h>
 #include <math.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/view/progress.h"
-#include "launch/follow/noise.h"
+#include "launch/follow/output.h"
 #include "run_suite.h"
 
 static const struct {
@@ -308,6 +309,37 @@ START_TEST(shows_the_line_behind_a_message_of_mpirun)
 }
 END_TEST
 
+static void show_line(void *context, int fd, const char *text, size_t bytes)
+{
+    (void)fd;
+    show(context, text, bytes);
+}
+
+static void show_bytes(void *context, int fd, const char *bytes, size_t size)
+{
+    (void)context;
+    ck_assert_int_eq(fd, STDERR_FILENO);
+    strncat(shown, bytes, size);
+}
+
+START_TEST(moves_a_bar_before_its_line_ends)
+{
+    static const struct viewer viewer = {.output = show_line, .bytes = show_bytes};
+    static struct output output;
+    static char expected[sizeof shown];
+    shown[0] = '\0';
+    output_init(&output, &viewer, STDERR_FILENO, -1);
+    for (int i = 0; i < OUTPUT_LINE_BYTES / 2; i++) {
+        output_take(&output, "\r50%", 4);
+        ck_assert_str_eq(shown, strcat(expected, "\r50%"));
+    }
+    output_take(&output, "!\nmpirun: noi", 13);
+    output_take(&output, "se\nlast\n\r1%", 11);
+    output_end(&output);
+    ck_assert_str_eq(shown, strcat(expected, "!\nlast\n\r1%\n"));
+}
+END_TEST
+
 #define LOOP(tests, test, table)                                                                   \
     tcase_add_loop_test(tests, test, 0, (int)(sizeof table / sizeof *table))
 
@@ -325,6 +357,7 @@ int main(void)
     LOOP(tests, shows_what_is_the_programs, outputs);
     tcase_add_test(tests, finds_the_report_on_standard_output);
     tcase_add_test(tests, shows_the_line_behind_a_message_of_mpirun);
+    tcase_add_test(tests, moves_a_bar_before_its_line_ends);
     tcase_add_test(tests, shows_a_block_that_grows_too_long);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
