@@ -31,9 +31,12 @@ void vacancy_occupy(struct onward *ow, int32_t program_pid)
 void vacancy_vacate(struct onward *ow, int wait_status)
 {
     struct occupant *occupant = &ow->occupant;
-    struct departure departure = {occupant->pid, wait_status, {-1, TRACE_NO_SUBTASK}};
+    struct departure departure = {occupant->pid,
+                                  wait_status,
+                                  {-1, TRACE_NO_SUBTASK},
+                                  occupant->pid == occupant->outdated_pid};
     bool is_loss = occupant->is_seated;
-    occupant->pid = 0;
+    occupant->pid = occupant->outdated_pid = 0;
     occupant->is_seated = false;
     ow->marks.stopwatch.slowdown = 1; /* A rehearsed fault ends with its program. */
     mark_program(ow);

@@ -187,9 +187,13 @@ static void lose_member(struct onward *ow, const struct core_member *lost,
     const struct seat *seat = seats_find(&ow->seats, lost->id);
     if (seat && !relay && seat->epoch > 1) /* The members that mpirun started join in epoch 1. */
         control_note_spawned_loss(ow);
-    if (!seat || !is_told(&ow->control->told, lost->id))
+    bool was_outdated = relay && relay->relay.departure.was_outdated;
+    if (!was_outdated && (!seat || !is_told(&ow->control->told, lost->id)))
         tell_loss(ow, lost, witnesses, relay ? &relay->relay.departure : NULL);
-    control_note_cause(ow, "lost member %u", lost->id);
+    if (was_outdated)
+        control_note_cause(ow, "a worker that has missed steps leaves");
+    else
+        control_note_cause(ow, "lost member %u", lost->id);
     control_feed(ow, (struct controller_event){.type = relay ? EVENT_VACATED : EVENT_LOST,
                                                .step = relay ? relay->complete_step : 0,
                                                .member = lost->id});

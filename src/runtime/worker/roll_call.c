@@ -169,6 +169,7 @@ static void retire(struct onward *ow, const struct roll *roll)
     pid_t program = ow->occupant.is_relay ? ow->occupant.pid : getpid();
     if (program <= 0 || ow->kept->place->rejoins)
         return;
+    ow->occupant.outdated_pid = ow->occupant.pid;
     health_record_excuse(ow->host, program);
     kill(program, SIGKILL);
 }
