@@ -486,6 +486,7 @@ static void look_at_incarnation(struct supervision *s)
         host_changes_look(&s->task, &s->host_watch);
         joins_look(&s->joins, false);
         requests_look_for_early_stop(&s->requests);
+        requests_look_for_lone_worker(&s->requests);
         look_for_failure(s, is_gone, lingers);
         job_step_look(&s->job_step);
         mpirun_mute(&s->mpirun, s->job_step.is_held);

@@ -13,6 +13,8 @@
 
 /* A program that is just opening its task takes a request to stop itself. */
 static const double opening_s = 1, look_every_s = 0.2;
+/* A replacement mostly joins sooner, and then no checkpoint needs to hold up the steps. */
+static const double lone_worker_s = 10;
 
 /* reason explains a refusal, and is NULL otherwise. */
 static void answer(struct requests *requests, const struct run_request *request, const char *reason)
@@ -148,6 +150,23 @@ void requests_look_for_early_stop(struct requests *requests)
             ONWARD_OK &&
         found)
         answer(requests, &request, NULL);
+}
+
+void requests_look_for_lone_worker(struct requests *requests)
+{
+    struct task *task = requests->task;
+    const struct run_status *status = &task->watch.status;
+    if (status->workers > 1 && !task->settings->has_fixed_ranks) {
+        requests->had_peers = true;
+        requests->peers_seen_s = clock_now_s();
+    }
+    if (!requests->had_peers || clock_now_s() - requests->peers_seen_s < lone_worker_s ||
+        status->workers != 1 || task->supervisor.stop.is_asked)
+        return;
+    if (status->at_risk.is_known || !(status->interval.seconds > 0))
+        return; /* The task makes copies in memory, or the user wants no checkpoints by time. */
+    requests->had_peers = false;
+    task_put_host_request(task, "checkpoint", "", "onward, since only one worker is left");
 }
 
 /* Returns the reason to refuse the request, or NULL to accept it. */

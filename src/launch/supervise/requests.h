@@ -19,6 +19,8 @@ struct requests {
     double stop_look_s;   /* when to look for a request to stop that no program takes */
     bool owes_checkpoint; /* An accepted checkpoint is not committed yet. */
     int64_t owed_step;    /* The owed checkpoint must be of this step or a later one. */
+    bool had_peers; /* Several workers held the state, and no checkpoint has made up for it. */
+    double peers_seen_s;
 };
 
 /* Call this at each start. It repeats a checkpoint that the incarnation before did not finish. */
@@ -35,6 +37,8 @@ void requests_tell_yielded(struct requests *requests);
 
 /* Takes an operator's request to stop while the program has not opened its task. */
 void requests_look_for_early_stop(struct requests *requests);
+/* Asks for a checkpoint if the state of several workers has come to depend on one. */
+void requests_look_for_lone_worker(struct requests *requests);
 /* Answers the next request while the task waits for hosts. */
 void requests_answer_while_waiting(struct requests *requests);
 
