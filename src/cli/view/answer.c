@@ -23,6 +23,7 @@ static void take_answer(struct answer *answer, const json_t *event)
     answer->accepted = json_is_true(json_object_get(event, "accepted"));
     answer->changes = json_is_true(json_object_get(event, "changes"));
     answer->expected = event_number(event, "expected");
+    answer->limit = event_number(event, "limit");
     answer->asked_epoch = event_number(event, "epoch");
     answer->step = event_number(event, "step");
     answer->done = !answer->accepted || !answer->changes;
@@ -145,7 +146,10 @@ static void add_members(struct words *words, const struct member_list *list)
 static void add_workers(struct words *words, const struct answer *answer, int64_t workers)
 {
     words_add(words, "%lld worker%s on", (long long)workers, workers == 1 ? " goes" : "s go");
-    if (is_scale(answer) && workers < answer->request.count)
+    if (answer->limit > 0 && workers >= answer->limit)
+        words_add(words, "; %lld is the limit, since a step has only so many ranks or parts",
+                  (long long)answer->limit);
+    else if (is_scale(answer) && workers < answer->request.count)
         words_add(words, ", as many as there are%s", answer->expected > workers ? " by now" : "");
     if (answer->obstacle[0] && workers < answer->expected)
         words_add(words, ": %s", answer->obstacle);

@@ -25,6 +25,7 @@ struct answer {
     char obstacle[256];     /* why a requested host is not in use yet, or "" */
     int64_t asked_epoch;    /* the epoch in which the request was taken */
     int64_t expected;       /* the number of workers to wait for; 0 if unknown */
+    int64_t limit;          /* the most workers that the task can use; 0 unless more were asked */
     int64_t epoch, step, workers, steps_lost;
     double stall_s;
     struct member_list joined, drained;

@@ -160,6 +160,9 @@ static void tell(struct onward *ow, const struct run_request *request, bool acce
         json_object_set_new(extra, "host", json_string(request->host));
     if (request->hosts[0])
         json_object_set_new(extra, "hosts", json_string(request->hosts));
+    uint32_t limit = controller_get_policy(ow->control->core)->subtask_count;
+    if (accepted && request->count > limit)
+        json_object_set_new(extra, "limit", json_integer(limit));
     if (accepted && changes_lineup(type))
         json_object_set_new(extra, "changes", json_boolean(changes));
     if (accepted && changes && request->count > 0)

@@ -82,6 +82,12 @@ static const struct {
      true,
      1,
      "scale 1: not done: the task is complete"},
+    {{.request = "scale", .count = 8},
+     {REQUEST "true,\"changes\":true,\"limit\":4}", EPOCH(4)},
+     true,
+     0,
+     "scale 8: from step 120 4 workers go on; 4 is the limit, since a step has only so many ranks "
+     "or parts"},
     /* a planned start comes in between, before or after the answer */
     {{.request = "scale", .count = 4},
      {STOPPED, RELAUNCH, REQUEST "true,\"changes\":false}"},
