@@ -1,6 +1,6 @@
 /* quote.h - quotes a word so that a shell reads it back unchanged, whatever characters it has. */
-#ifndef LAUNCH_QUOTE_H
-#define LAUNCH_QUOTE_H
+#ifndef BASE_QUOTE_H
+#define BASE_QUOTE_H
 
 #include <stdio.h>
 

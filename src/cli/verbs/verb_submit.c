@@ -14,6 +14,7 @@
 
 #include "base/match.h"
 #include "base/process/captured_command.h"
+#include "base/quote.h"
 #include "base/say.h"
 #include "cli/base/options.h"
 #include "cli/options/launch_options.h"
@@ -160,13 +161,12 @@ static void write_word(FILE *script, const char *word)
     bool is_plain = *word != '\0';
     for (const char *c = word; *c; c++)
         is_plain = is_plain && (isalnum((unsigned char)*c) || strchr(plain, *c));
-    fputs(is_plain ? "" : "'", script);
-    for (; *word; word++)
-        if (*word == '\'' || *word == '\n')
-            fputs(*word == '\'' ? "'\\''" : "'\"$onward_newline\"'", script);
-        else
-            putc(*word, script);
-    fputs(is_plain ? "" : "'", script);
+    if (is_plain) {
+        fputs(word, script);
+        return;
+    }
+    for (char *rest = strdupa(word); rest; fputs(rest ? "\"$onward_newline\"" : "", script))
+        quote_word(script, strsep(&rest, "\n"));
 }
 
 /* Quotes an option for a batch directive. All systems know both kinds of quotes. */
