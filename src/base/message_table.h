@@ -89,7 +89,7 @@ ROW(CHECKPOINT_LATE, LOG_ONLY,
 ROW(STEPS_LOST, LOG_ONLY,
     "$1$2 complete steps are done again, from $3step $4: no copy of a newer state is left$5", NULL)
 ROW(DISK_BACK, NEWS, "$1 can be written again; for $2 s it could not be: $3", NULL)
-ROW(RESTORE_UNCHECKED, REMARK, "this restore is not checked", NULL)
+ROW(RESTORE_UNCHECKED, REMARK, "this restore is not checked, since it has no later step to compare", NULL)
 ROW(STEP_BEGINS_ANEW, REMARK, "no training had been found in the job step, so it begins anew", NULL)
 ROW(RECIPE_GOES_ON, REMARK, "$1 goes on from $2$3$4", NULL)
 

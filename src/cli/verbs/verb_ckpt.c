@@ -170,7 +170,10 @@ int ckpt_choose_step(const struct ckpt_input *input, const char *run, int64_t *s
     }
     int code = checkpoint_newest(run, input->task.task, step, warn, NULL, error);
     if (code == ONWARD_OK && *step < 0)
-        code = error_set(error, ONWARD_ERR_NOT_FOUND, "%s/ckpt: expected a whole checkpoint", run);
+        code = error_set(error, ONWARD_ERR_NOT_FOUND,
+                         "%s/ckpt: expected a whole checkpoint. While the task runs, `onward "
+                         "checkpoint %s' writes one",
+                         run, input->task.task);
     return code;
 }
 

@@ -199,8 +199,12 @@ static void describe_epoch(struct progress_events *events, const json_t *event, 
     if (first && events->restart_s > 0) {
         char pause[32];
         progress_duration(stall_s > 0 ? stall_s : events->restart_s, pause, sizeof pause);
-        words_add(words, " after %s, %s%lld step%s lost", pause, is_least(event) ? "at least " : "",
-                  lost > 0 ? lost : 0, plural(lost > 0 ? (uint64_t)lost : 0));
+        if (is_least(event) && lost <= 0)
+            words_add(words, " after %s, no step known to be lost", pause);
+        else
+            words_add(words, " after %s, %s%lld step%s lost", pause,
+                      is_least(event) ? "at least " : "", lost > 0 ? lost : 0,
+                      plural(lost > 0 ? (uint64_t)lost : 0));
         add_source(words, event);
         events->restart_s = 0;
     } else if (!first) {

@@ -112,9 +112,9 @@ static int report_owner(const struct rundir *rundir, struct error *error)
         sleep_ns(LOOK_NS);
     }
     return error_set(error, ONWARD_ERR_IN_USE,
-                     "task %s is in use by process %lld on host %s (%s): expected a task that "
-                     "nobody runs",
-                     rundir->task, (long long)pid, host, rundir->path);
+                     "task %s is in use by process %lld on host %s (%s): wait for its end, or "
+                     "end it by `onward stop %s'",
+                     rundir->task, (long long)pid, host, rundir->path, rundir->task);
 }
 
 /* Whether errno means a file system without locks, such as Lustre with noflock. */

@@ -13,7 +13,8 @@ VARYING = (r"\b[0-9a-f]{16}\b", r"(\d+ min )?[\d.]+ (s|ms|min)\b", r"\d+ steps?\
 def form(line: str, host: str) -> str:
     line = re.sub(rf"\b{re.escape(host)}\b", "HOST", line)
     # A failure right after a copy leaves no step to compare. With lost steps, that remark would be wrong.
-    line = line.replace(", 0 steps lost; this restore is not checked", ", 0 steps lost")
+    line = line.replace(", 0 steps lost; this restore is not checked, since it has no later step to compare",
+                        ", 0 steps lost")
     return " ".join(re.sub("|".join(VARYING), "N", line).split())
 
 
