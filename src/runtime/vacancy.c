@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "runtime/controller/control.h"
+#include "runtime/state/kept.h"
 #include "runtime/state/state.h"
 #include "runtime/worker/worker.h"
 
@@ -31,10 +32,9 @@ void vacancy_occupy(struct onward *ow, int32_t program_pid)
 void vacancy_vacate(struct onward *ow, int wait_status)
 {
     struct occupant *occupant = &ow->occupant;
-    struct departure departure = {occupant->pid,
-                                  wait_status,
-                                  {-1, TRACE_NO_SUBTASK},
-                                  occupant->pid == occupant->outdated_pid};
+    struct departure departure = {occupant->pid, wait_status, {-1, TRACE_NO_SUBTASK}, false};
+    departure.was_outdated = occupant->pid == occupant->outdated_pid ||
+                             (ow->kept && ow->kept->place->rejoins == KEPT_LEAVES);
     bool is_loss = occupant->is_seated;
     occupant->pid = occupant->outdated_pid = 0;
     occupant->is_seated = false;

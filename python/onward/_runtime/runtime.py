@@ -313,7 +313,7 @@ class Runtime:
         """Ends what allow_rejoin() has allowed, and begins the detour of an outdated worker."""
         if self.is_behind or not self._calls.allow_rejoin(False):
             return False
-        detour = Detour(self._calls, int(self._settings["subtask_count"]), self.retire)
+        detour = Detour(self._calls, int(self._settings["subtask_count"]), self.leave_outdated)
         self._calls = cast(library.Calls, detour)
         return True
 
@@ -382,6 +382,12 @@ class Runtime:
         """As drop_out(), for a reason that is no evidence against this host."""
         evidence.give(self.directory, "excuse", self.role.step, text)
         self.drop_out(text)
+
+    def leave_outdated(self, text: str) -> None:
+        """Ends a resident program that cannot catch up. Its relay then reports no loss."""
+        self._calls.place().rejoins = wire.LEAVES
+        failure.tell(f"onward: worker {self.role.rank} ends: {text}\n")
+        os.kill(os.getpid(), signal.SIGKILL)
 
     def give_up(self, text: str) -> NoReturn:
         """Ends the task as failed."""

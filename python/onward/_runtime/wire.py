@@ -13,6 +13,7 @@ import weakref
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 VERSION = 2
+LEAVES = 2  # KEPT_LEAVES of src/runtime/state/kept.h
 READY, NEEDS_MPI, RELAY, REFUSED = range(1, 5)
 SUM_BEGIN, SUM_ADD, BUSY, GIVE_UP, SAVED, WARN, OFFERED, WRITTEN = range(32, 40)
 NEXT, SUM_BUFFER, SUM_END = range(48, 51)

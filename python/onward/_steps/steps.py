@@ -657,11 +657,13 @@ class Steps:
 
     def _catch_up(self, data: Iterable[Any]) -> Iterator[Any]:
         """Begins this loop again, as a newcomer. The code behind the loop must not run on an old state."""
-        self._expect(self._runtime.rejoin() if self._runtime.is_behind
+        was_behind = self._runtime.is_behind
+        self._expect(self._runtime.rejoin() if was_behind
                      else runtime.Arrival(self.rollback.take(), False))
         self.rollback.is_pending = False
         if not self._arrival or self._goal.step_loops != self.position.step_loops:
-            self._runtime.retire("it has fallen behind, and the others are in another loop over steps")
+            end = self._runtime.leave_outdated if was_behind else self._runtime.retire
+            end("it has fallen behind, and the others are in another loop over steps")
         self.position.step_loops -= 1
         self._has_begun = False
         yield from self.batches(data)

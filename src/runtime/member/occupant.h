@@ -12,7 +12,7 @@ struct departure {
     int32_t pid;         /* 0: no program has died */
     int32_t wait_status; /* -1: unknown */
     struct trace_point point;
-    bool was_outdated; /* The relay has ended it for the steps that it had missed. That is no loss.
+    bool was_outdated; /* It was ended for the steps that it had missed. That is no loss.
                         */
 };
 

@@ -38,6 +38,9 @@ struct kept_place {
     int64_t rejoins; /* A resident program that is outdated in this call joins as a newcomer. */
 };
 
+/* A value of `rejoins`: the program cannot catch up after all, and ends itself. */
+enum { KEPT_LEAVES = 2 };
+
 /* Where a state belongs. Checkpoints store these three numbers. */
 struct kept_origin {
     int64_t round, step, is_finished;
