@@ -2,6 +2,7 @@
 libbase_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes)
 libbase_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -Wno-pass-failed
 libbase_la_SOURCES = \
+	src/base/append_list.h \
 	src/base/background.c \
 	src/base/background.h \
 	src/base/beat.c \

@@ -25,6 +25,9 @@ enum {
 
 /* The prefix of unfinished output files in the run directory. The incarnation follows it. */
 #define FARM_SCRATCH "logs/.output-"
+/* The folder of the lists of farm_appends.h, and the variable with the library that writes them. */
+#define FARM_APPENDS "appends"
+#define FARM_LIBRARY_VARIABLE "ONWARD_FARM_LIBRARY"
 
 struct farm_settings {
     char run[FARM_RUN_BYTES]; /* the run directory */

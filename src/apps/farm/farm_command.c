@@ -9,6 +9,7 @@
 
 #include "apps/farm/commands/commands.h"
 #include "apps/farm/farm.h"
+#include "apps/farm/farm_appends.h"
 #include "apps/farm/farm_command.h"
 #include "base/match.h"
 
@@ -61,14 +62,25 @@ static void name_outputs(const char *run, const struct farm_item *item,
     launch->error_output = error_output;
 }
 
-/* Returns NULL if memory runs out. */
-static char *const *list_variables(const struct farm_item *item)
+static void add_to_variable(struct texts *environment, const char *name, const char *item)
+{
+    const char *users = getenv(name);
+    texts_set(environment, name, "%s%s%s", users ? users : "", users && *users ? ":" : "", item);
+}
+
+/* Returns NULL if memory runs out. AddressSanitizer wants to be the first library. */
+static char *const *list_variables(const char *run, const struct farm_item *item)
 {
     static struct texts environment;
     if (!texts_are_whole(&environment)) {
         texts_clear(&environment);
         environment = runner_environment();
+        if (getenv(FARM_LIBRARY_VARIABLE)) {
+            add_to_variable(&environment, "LD_PRELOAD", getenv(FARM_LIBRARY_VARIABLE));
+            add_to_variable(&environment, "ASAN_OPTIONS", "verify_asan_link_order=0");
+        }
     }
+    farm_appends_begin(run, item->name.id, &environment);
     texts_set(&environment, "ONWARD_SUBTASK", "%u", item->name.id + 1);
     texts_set(&environment, "ONWARD_ATTEMPT", "%u", item->name.attempt);
     texts_set(&environment, "ONWARD_SLOT", "%u", item->slot);
@@ -87,7 +99,7 @@ int farm_commands_prepare(void *context, const void *order, struct runner_launch
     const struct farm_settings *settings = context;
     const struct farm_item *item = order;
     name_outputs(settings->run, item, launch);
-    if (!(launch->environment = list_variables(item)))
+    if (!(launch->environment = list_variables(settings->run, item)))
         return error_set(error, ONWARD_ERR_MEMORY, "the command: out of memory");
     if (item->length >= COMMANDS_MAX_BYTES)
         return error_set(error, ONWARD_ERR_CORRUPT, "a command of %u bytes", item->length);

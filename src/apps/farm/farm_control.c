@@ -105,6 +105,10 @@ static int read_files(struct farm_control *control)
                          control->subtask_count);
     int code = commands_open(run, "commands", true, &control->commands, &control->error);
     if (code == ONWARD_OK)
+        code = file_join(path, sizeof path, run, FARM_APPENDS, &control->error);
+    if (code == ONWARD_OK)
+        code = file_make_directories(path, &control->error);
+    if (code == ONWARD_OK)
         code = file_join(path, sizeof path, run, "journal", &control->error);
     if (code == ONWARD_OK)
         code = journal_read(path, control->subtask_count, restore, control, NULL, &control->error);

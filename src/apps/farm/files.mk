@@ -11,6 +11,8 @@ libfarm_la_CPPFLAGS = -D_GNU_SOURCE $(includes) $(MPI_CFLAGS) $(JANSSON_CFLAGS)
 libfarm_la_LIBADD = libfarmfiles.la libframe.la libhost.la
 libfarm_la_SOURCES = \
 	src/apps/farm/farm.h \
+	src/apps/farm/farm_appends.c \
+	src/apps/farm/farm_appends.h \
 	src/apps/farm/farm_command.c \
 	src/apps/farm/farm_command.h \
 	src/apps/farm/farm_control.c \

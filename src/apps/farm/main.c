@@ -5,6 +5,7 @@
 
 #include "apps/farm/commands/commands.h"
 #include "apps/farm/farm.h"
+#include "apps/farm/farm_appends.h"
 #include "apps/farm/farm_command.h"
 #include "apps/farm/farm_kind.h"
 #include "apps/farm/farm_worker.h"
@@ -57,7 +58,9 @@ static int start_runner(struct farm_settings *settings, struct runner **runner, 
                                                     .timeout_s = settings->timeout_s,
                                                     .grace_s = settings->grace_s,
                                                     .context = settings,
-                                                    .prepare = farm_commands_prepare};
+                                                    .prepare = farm_commands_prepare,
+                                                    .interrupt = farm_appends_interrupt,
+                                                    .end = farm_appends_end};
     return runner_start(&runner_settings, runner, error);
 }
 

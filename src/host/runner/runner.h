@@ -88,6 +88,10 @@ struct runner_settings {
      * status 126 and the error's text on standard error. */
     int (*prepare)(void *context, const void *order, struct runner_launch *launch,
                    struct error *error);
+    /* These two run in the runner too, and may be NULL. `interrupt` comes right before the first
+     * signal to a command, and `end` before the worker gets the result. */
+    void (*interrupt)(void *context);
+    void (*end)(void *context, const struct runner_result *result, bool was_interrupted);
 };
 
 /* Returns this process's environment without the worker's private variables. */

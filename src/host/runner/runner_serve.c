@@ -224,6 +224,8 @@ static void end_in_time(struct run *run)
 {
     const struct runner_serving *serving = run->serving;
     bool is_late = run->end_us >= 0 && run->now_us >= run->end_us;
+    if ((serving->orphaned || serving->ends) && run->kill_us < 0 && serving->settings->interrupt)
+        serving->settings->interrupt(serving->settings->context);
     if (serving->orphaned || (run->kill_us >= 0 && run->now_us >= run->kill_us)) {
         child_signal_session(SIGKILL);
         run->was_killed = true;
@@ -386,6 +388,8 @@ static void run_order(struct runner_serving *serving, const void *order)
     else
         refuse(serving, &launch, &error, &result);
     keep_outputs(serving, &launch, &result);
+    if (settings->end)
+        settings->end(settings->context, &result, serving->orphaned || serving->ends);
     add_result(serving, &result);
     tell_results(serving);
 }

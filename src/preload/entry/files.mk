@@ -6,6 +6,8 @@ libonward_entry_la_LDFLAGS = -Wl,--as-needed $(old_libc_ldflags) -shared -versio
 libonward_entry_la_SOURCES = \
 	src/base/job_files.c \
 	src/base/path_traits.c \
+	src/preload/entry/appended_files.c \
+	src/preload/entry/appended_files.h \
 	src/preload/entry/apptainer_command.c \
 	src/preload/entry/batch_signals.c \
 	src/preload/entry/constructor.h \

@@ -3,7 +3,7 @@
  * In a batch job the launcher keeps these outputs (doc/developers/outputs.md). Only two calls
  * change here. A shell or tee appends to a rank's log, where it would empty it in a restart. A
  * shell also gets the first version of an edited script, and a program that was built anew gives
- * way to its first version. The same wrappers serve restart_notes.h.
+ * way to its first version. The same wrappers serve restart_notes.h and appended_files.h.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -20,6 +20,7 @@
 #include "base/job_step.h"
 #include "base/match.h"
 #include "base/path_traits.h"
+#include "preload/entry/appended_files.h"
 #include "preload/entry/constructor.h"
 #include "preload/entry/restart_notes.h"
 
@@ -176,13 +177,15 @@ static char choose_letter(int flags)
         int mode = (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(rest, int) : 0;  \
         va_end(rest);                                                                              \
         path = choose_script(directory, path, flags);                                              \
-        return note(next(LIST arguments, choose_flags(directory, path, flags), mode),              \
-                    choose_letter(flags), directory, path);)
+        int fd = next(LIST arguments, choose_flags(directory, path, flags), mode);                 \
+        appended_files_add(fd, choose_letter(flags) == WRITTEN_APPENDED);                          \
+        return note(fd, choose_letter(flags), directory, path);)
 
 #define FOPEN(name)                                                                                \
     WRAPPER(FILE *, name, (const char *path, const char *mode),                                    \
         path = restart_notes_before_open(path, mode);                                              \
         FILE *file = next(path, may_open_log && *mode == 'w' && is_log(AT_FDCWD, path) ? "a" : mode); \
+        appended_files_add(file ? fileno(file) : -1, *mode == 'a');                                \
         if (file && strpbrk(mode, "wa+"))                                                          \
             note(0, *mode == 'a' ? WRITTEN_APPENDED : WRITTEN_FILE, AT_FDCWD, path);               \
         return file;)

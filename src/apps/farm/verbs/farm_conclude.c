@@ -7,9 +7,11 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "apps/farm/commands/commands.h"
+#include "apps/farm/farm.h"
 #include "apps/farm/journal/farm_log.h"
 #include "apps/farm/journal/farm_print.h"
 #include "apps/farm/journal/journal_again.h"
@@ -22,6 +24,7 @@
 #include "cli/start/start.h"
 #include "cli/view/display.h"
 #include "launch/follow/event.h"
+#include "launch/programs/find.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir.h"
@@ -290,6 +293,9 @@ static int conclude(void *context, int exit_code)
         say("%s/results.tsv says how each command ended", run);
     if (exit_code != 0)
         return exit_code;
+    char appends[PATH_MAX];
+    if (file_join(appends, sizeof appends, run, FARM_APPENDS, NULL) == ONWARD_OK)
+        file_remove_tree(appends);
     json_t *summary = run_file_load(run, "summary.json");
     if (!summary) {
         say("%s/summary.json: expected what the farm came to; its event log says why it is missing",
@@ -335,7 +341,7 @@ int farm_start(struct launch_options *options, struct task_record *record, bool 
     struct launch_options concluding = *options; /* the caller's options stay unchanged */
     struct farm_stream stream;
     const int64_t start_us = (int64_t)(1e6 * clock_since_1970_s());
-    char room[32], start[32];
+    char room[32], start[32], library[PATH_MAX];
     snprintf(room, sizeof room, "%.0f", record->lost_hosts.wait_s);
     if (record->lost_hosts.wait_s >= 1) /* the farm waits as long for disk space as for hosts */
         setenv("ONWARD_ROOM_S", room, 1);
@@ -343,6 +349,9 @@ int farm_start(struct launch_options *options, struct task_record *record, bool 
         unsetenv("ONWARD_ROOM_S");
     snprintf(start, sizeof start, "%lld", (long long)start_us);
     setenv("ONWARD_FARM_START", start, 1); /* failures are counted from this start */
+    if (find_library("libonward-entry.so.0", library, sizeof library, NULL) == ONWARD_OK &&
+        !strpbrk(library, " :"))
+        setenv(FARM_LIBRARY_VARIABLE, library, 1);
     farm_stream_open(&stream, options, record);
     stream.start = start_us;
     if (options->only_failed) {
