@@ -40,6 +40,8 @@ libfiles_la_SOURCES = \
 	src/preload/files/kept.h \
 	src/preload/files/line.c \
 	src/preload/files/line.h \
+	src/preload/files/locks.c \
+	src/preload/files/locks.h \
 	src/preload/files/made_inputs.c \
 	src/preload/files/made_inputs.h \
 	src/preload/files/mappings.c \

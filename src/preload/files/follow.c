@@ -815,7 +815,9 @@ void follow_note(struct bytes *record)
         struct file *file = row->value;
         struct stat status;
         next = table_next(&active, row);
-        if (!file->is_used || stat(row->path, &status) != 0 || status.st_ino != file->inode) {
+        /* Another task may be rewriting a table, so its present length says nothing. */
+        if (!file->is_used || (stamps_has_left_table(row->path) && !is_open(row)) ||
+            stat(row->path, &status) != 0 || status.st_ino != file->inode) {
             follow_removed(row->path);
             continue;
         }

@@ -144,7 +144,7 @@ int entries_parse(struct entries *entries, const void *bytes, size_t size, const
         if (!is_string(path, head.path_bytes, left) ||
             !is_string(path + head.path_bytes, head.other_bytes, left - head.path_bytes))
             break;
-        if ((head.kind == ENTRY_HOME) != (at == 0) || head.kind > ENTRY_DOUBT || *path != '/')
+        if ((head.kind == ENTRY_HOME) != (at == 0) || head.kind > ENTRY_LOCK || *path != '/')
             return error_set(&files.error, ONWARD_ERR_CORRUPT,
                              "%.500s: byte %zu: expected an entry about a file", source, at);
         if (at == 0)

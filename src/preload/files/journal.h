@@ -46,7 +46,8 @@ enum entry_kind {
     ENTRY_FOUND,   /* path has the stamp `other`, and is about to change */
     ENTRY_LEFT,    /* path has the stamp `other`. number: 1 if the change built on what it had */
     ENTRY_RESTORE, /* in journals: `number` is an enum restore_stage */
-    ENTRY_DOUBT    /* in records: `other` says why a restore of this note cannot put path back */
+    ENTRY_DOUBT,   /* in records: `other` says why a restore of this note cannot put path back */
+    ENTRY_LOCK     /* in journals: `number` is an enum lock_kind; see locks.h */
 };
 
 enum { MOVES_DIRECTORY = 1 }; /* as the number of an ENTRY_MOVE */

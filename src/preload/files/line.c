@@ -11,6 +11,7 @@
 #include "base/match.h"
 #include "preload/files/job.h"
 #include "preload/files/kept.h"
+#include "preload/files/locks.h"
 #include "preload/files/made_inputs.h"
 #include "preload/files/mirror.h"
 #include "preload/files/mirror_links.h"
@@ -93,6 +94,7 @@ static int check(struct line *line)
 static int restore(struct line *line)
 {
     struct table *outputs = &line->index.outputs;
+    struct entries history = {0};
     bool is_complete = line->call->is_complete;
     int code = load(line, is_to_restore);
     for (struct row *row = table_next(outputs, NULL), *next; row && !is_complete; row = next) {
@@ -103,12 +105,18 @@ static int restore(struct line *line)
             (line->index.has_ranks && S_ISDIR(output->mode)))
             table_remove(outputs, row);
     }
+    if (code == ONWARD_OK && is_complete && line->index.has_ranks)
+        code = rollback_read_history(&history);
+    locks_take(&history);
     if (code == ONWARD_OK)
         code = mirror_restore(outputs, !is_complete && line->index.has_ranks);
     if (code == ONWARD_OK)
         mirror_update();
-    if (code == ONWARD_OK && is_complete && (code = check_inputs(line)) == ONWARD_ERR_INPUT)
-        return made_inputs_refuse();
+    locks_release();
+    if (code == ONWARD_OK && is_complete &&
+        (code = made_inputs_check(&history, is_on_node, line->call)) == ONWARD_ERR_INPUT)
+        code = made_inputs_refuse();
+    entries_free(&history);
     return code;
 }
 

@@ -14,6 +14,7 @@
 #include "preload/files/files.h"
 #include "preload/files/first_versions.h"
 #include "preload/files/job.h"
+#include "preload/files/locks.h"
 #include "preload/files/made_inputs.h"
 #include "preload/files/mirror.h"
 #include "preload/files/mirror_restore.h"
@@ -530,6 +531,7 @@ static int undo_all(struct rollback *rollback)
 static int put_back(struct rollback *rollback)
 {
     bool has_mirror = files.job.is_on && rollback->records.count > 0;
+    locks_take(&rollback->history);
     int code = has_mirror ? undo_job_script(rollback) : ONWARD_OK;
     for (size_t i = 0; rollback->records.count == 0 && i < rollback->history.count; i++)
         if (rollback->history.at[i].head.kind == ENTRY_BASE)
@@ -544,6 +546,7 @@ static int put_back(struct rollback *rollback)
         code = undo_all(rollback);
     if (code == ONWARD_OK && has_mirror)
         mirror_update();
+    locks_release();
     return code;
 }
 
@@ -639,10 +642,12 @@ int rollback_take_back(void)
         if (!path_format(files.own, "%s/files/%lld", files.run, (long long)files.start) ||
             !journal_add(ENTRY_RESTORE, files.run, "", RESTORE_TAKEN_BACK))
             code = error_set_errno(&files.error, ONWARD_ERR_IO, errno, "%.500s", files.own);
+        locks_take(&rollback.history);
         if (code == ONWARD_OK)
             code = find_writers(&rollback);
         if (code == ONWARD_OK)
             code = undo_all(&rollback);
+        locks_release();
         journal_close();
     }
     free_rollback(&rollback);

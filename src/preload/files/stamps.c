@@ -10,6 +10,7 @@
 
 #include "preload/files/doubts.h"
 #include "preload/files/first_versions.h"
+#include "preload/files/locks.h"
 #include "preload/files/mirror.h"
 #include "preload/files/table.h"
 
@@ -126,6 +127,13 @@ bool stamps_is_renewed(const char *path)
            !((const struct hold *)table_find(&holds, path)->value)->builds_on_it;
 }
 
+bool stamps_has_left_table(const char *path)
+{
+    const struct row *row = table_find(&holds, path);
+    const struct hold *hold = row ? row->value : NULL;
+    return hold && hold->holder == 0 && hold->has_read;
+}
+
 bool stamps_has_removed(const char *path)
 {
     const struct row *row = table_find(&holds, path);
@@ -143,6 +151,8 @@ bool stamps_hold(const char *path, bool builds_on_it, bool is_created)
     bool has_opened = take_look(opened, path), has_asked = take_look(asked_for, path);
     hold->has_read = has_opened || (has_asked && is_created);
     hold->builds_on_it = builds_on_it || hold->has_read;
+    if (hold->has_read)
+        locks_add_to_journal();
     int64_t begun_ns = journal_next_time_ns();
     if (!is_created)
         stamp_take(path, found);

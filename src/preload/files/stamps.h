@@ -34,6 +34,8 @@ bool stamps_hold(const char *path, bool builds_on_it, bool is_created);
 bool stamps_is_held(const char *path);
 /* Returns whether the process holds the file, and neither keeps nor has read what that had. */
 bool stamps_is_renewed(const char *path);
+/* Returns whether the process had read the file before its last change, and holds it no more. */
+bool stamps_has_left_table(const char *path);
 /* Returns whether the process has removed the file since the note, or moved it away. */
 bool stamps_has_removed(const char *path);
 /* Does nothing unless the process holds the file. `fd` is a descriptor of it, or -1. */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "preload/files/call.h"
+#include "preload/files/locks.h"
 
 enum { TEMPLATE_LETTERS = 6, MOST_NAME_TRIES = 100 };
 
@@ -123,6 +124,8 @@ WRAPPER(int, flock, int fd, int operation)
 {
     if (operation & LOCK_UN)
         call_releases(fd, false);
+    else if (operation & LOCK_EX)
+        locks_remember(fd, LOCK_OF_FLOCK);
     return NEXT(flock)(fd, operation);
 }
 
@@ -130,6 +133,8 @@ WRAPPER(int, lockf, int fd, int command, off_t length)
 {
     if (command == F_ULOCK)
         call_releases(fd, false);
+    else if (command != F_TEST)
+        locks_remember(fd, LOCK_OF_FCNTL);
     return NEXT(lockf)(fd, command, length);
 }
 
@@ -141,16 +146,18 @@ WRAPPER(int, lockf, int fd, int command, off_t length)
         va_start(arguments, command);                                                              \
         struct flock *argument = va_arg(arguments, struct flock *);                                \
         va_end(arguments);                                                                         \
-        if (unlocks(command, argument))                                                            \
+        if (sets_lock(command, argument, F_UNLCK))                                                 \
             call_releases(fd, false);                                                              \
+        else if (sets_lock(command, argument, F_WRLCK))                                            \
+            locks_remember(fd, LOCK_OF_FCNTL);                                                     \
         return NEXT(name)(fd, command, argument);                                                  \
     }
 
-static bool unlocks(int command, const struct flock *lock)
+static bool sets_lock(int command, const struct flock *lock, int type)
 {
     return (command == F_SETLK || command == F_SETLKW || command == F_OFD_SETLK ||
             command == F_OFD_SETLKW) &&
-           lock && lock->l_type == F_UNLCK;
+           lock && lock->l_type == type;
 }
 
 /* clang-format off */

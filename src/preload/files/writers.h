@@ -2,7 +2,7 @@
  * tell where somebody else has written, and the entries before such a write are left out.
  *
  * A file is *shared* if others have written it between two changes of one start. They may be at it
- * right now, under a lock that onward does not know, so a rollback never touches that file. The
+ * right now, under a lock that locks.h does not know, so a rollback never touches that file. The
  * exception is a shared file that the failure has left empty. The caller holds the lock. */
 #ifndef FILES_WRITERS_H
 #define FILES_WRITERS_H

@@ -320,6 +320,72 @@ START_TEST(a_requeue_tells_the_script_from_another_job)
 }
 END_TEST
 
+/* The other task's write is undone later, so the table is as this task has left it. */
+START_TEST(a_note_during_another_tasks_write_cuts_no_table)
+{
+    put("table", "w", "0");
+    START (1, FRESH) {
+        arrive();
+        rewrite("table", "0a");
+        as_another("table", "");
+        note(1);
+    }
+    put("table", "w", "0a");
+    START (2, 1) {
+    }
+    HOLDS("table", "0a");
+}
+END_TEST
+
+static int lock_table(bool by_flock)
+{
+    int fd = open("table.lock", O_WRONLY | O_CREAT, 0600);
+    DO(by_flock ? flock(fd, LOCK_EX) : lockf(fd, F_LOCK, 0));
+    return fd;
+}
+
+/* The other job has read the table. In a batch job, it has emptied the table too. */
+START_TEST(a_restore_waits_for_the_lock_of_a_table)
+{
+    bool by_flock = _i % 2, is_in_job = _i / 2;
+    int is_locked[2];
+    put("table", "w", "0");
+    if (is_in_job)
+        launch(LINE_BEGIN, now_s());
+    START (1, FRESH) {
+        arrive();
+        for (int step = 1; step <= 2; step++) {
+            int fd = lock_table(by_flock);
+            rewrite("table", step == 1 ? "0a" : "0aa");
+            DO(close(fd));
+            if (step == 1)
+                note(1);
+        }
+    }
+    if (is_in_job) {
+        launch(LINE_END, 0);
+        launch(LINE_BEGIN, now_s());
+    }
+    DO(pipe(is_locked));
+    pid_t other = check_fork();
+    if (other == 0) {
+        lock_table(by_flock);
+        if (is_in_job)
+            put("table", "w", "");
+        give(is_locked);
+        usleep(300000);
+        HOLDS("table", is_in_job ? "" : "0aa");
+        put("table", "w", "0aab");
+        _exit(0);
+    }
+    take(is_locked);
+    START (2, 1) {
+    }
+    await_child(other);
+    HOLDS("table", "0aab");
+}
+END_TEST
+
 /* ---- a sweep ---- */
 
 enum { RUNS = 3, STEPS = 6, SEEDS = 100 };
@@ -441,13 +507,15 @@ int main(void)
                             ranks_that_write_one_file_are_no_strangers,
                             a_resume_refuses_newer_outputs_but_no_table,
                             a_failed_restore_leaves_the_files_as_it_found_them,
-                            a_requeue_tells_the_script_from_another_job};
+                            a_requeue_tells_the_script_from_another_job,
+                            a_note_during_another_tasks_write_cuts_no_table};
     Suite *suite = suite_create("writers");
     TCase *all = tcase_create("writers");
     tcase_add_checked_fixture(all, make_home, remove_home);
     for (size_t i = 0; i < sizeof tests / sizeof *tests; i++)
         tcase_add_test(all, tests[i]);
     tcase_add_loop_test(all, a_row_that_a_shared_list_gets_twice_is_a_doubt, 0, 2);
+    tcase_add_loop_test(all, a_restore_waits_for_the_lock_of_a_table, 0, 4);
     tcase_add_loop_test(all, a_sweep_loses_no_row, 0, SEEDS);
     suite_add_tcase(suite, all);
     return run_suite(suite);
