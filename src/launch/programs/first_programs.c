@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/doubt.h"
 #include "base/file_head.h"
 #include "base/match.h"
 #include "base/path_traits.h"
@@ -17,6 +18,7 @@
 #include "launch/programs/library_use.h"
 #include "preload/files/first_versions.h"
 #include "store/inputs/content.h"
+#include "store/io/file.h"
 
 enum { MOST_COPIED_BYTES = 1 << 30, MOST_NAMED = 4, LOOK_EVERY_NS = 100000000 };
 
@@ -126,6 +128,35 @@ void first_programs_add(const char *run, const char *program)
     close_list(keeping.list, path);
 }
 
+/* The names of the programs that a wrapper has built, and that this start has run. */
+static json_t *built;
+
+/* A wrapper may build several programs under one name, so no first version can stand in for them.
+ * But the first one of each start has to be the same, or the wrapper has compiled an edit. */
+static void compare_build(const char *run, const char *program, int64_t size)
+{
+    char mark[PATH_MAX], text[PATH_MAX];
+    uint64_t sums[2];
+    built = built ? built : json_object();
+    if (json_object_get(built, path_name(program)) || is_installed(program) ||
+        !first_versions_sum(program, size, MOST_COPIED_BYTES, NULL, sums) ||
+        !first_versions_path(mark, run, "built/", path_name(program)) || !path_make_parents(mark))
+        return;
+    json_object_set_new_nocheck(built, path_name(program), json_true());
+    path_mark_number(mark, (int64_t)(sums[0] >> 1)); /* The first number stays. */
+    if (path_read_number(mark) == (int64_t)(sums[0] >> 1) ||
+        !path_join(mark, run, "/" DOUBT_FILE) ||
+        !path_format(text,
+                     "%s has been built anew with other contents, and has gone on from the "
+                     "first build's state\n",
+                     program))
+        return;
+    struct error error;
+    say("warning: %.*s", (int)strlen(text) - 1, text);
+    if (file_replace(mark, text, strlen(text), &error) != ONWARD_OK)
+        say_error(&error);
+}
+
 /* A program that is younger than the task may be one that the wrapper builds. */
 void first_programs_add_started(const char *run)
 {
@@ -136,12 +167,16 @@ void first_programs_add_started(const char *run)
         return;
     next_ns = clock_ns() + LOOK_EVERY_NS;
     DIR *folder = first_versions_path(link, run, FIRST_VERSIONS_STARTED, "") ? opendir(link) : NULL;
-    for (const struct dirent *each; folder && (each = readdir(folder));)
-        if (first_versions_path(link, run, FIRST_VERSIONS_STARTED "/", each->d_name) &&
-            path_read_link(link, program) && unlink(link) == 0 && stat(program, &status) == 0 &&
-            first_versions_path(link, run, FIRST_VERSIONS_BEGUN, "") && lstat(link, &begun) == 0 &&
-            time_ns(status.st_mtim) <= time_ns(begun.st_mtim))
+    for (const struct dirent *each; folder && (each = readdir(folder));) {
+        if (!first_versions_path(link, run, FIRST_VERSIONS_STARTED "/", each->d_name) ||
+            !path_read_link(link, program) || unlink(link) != 0 || stat(program, &status) != 0 ||
+            !first_versions_path(link, run, FIRST_VERSIONS_BEGUN, "") || lstat(link, &begun) != 0)
+            continue;
+        if (time_ns(status.st_mtim) <= time_ns(begun.st_mtim))
             first_programs_add(run, program);
+        else
+            compare_build(run, program, status.st_size);
+    }
     if (folder)
         closedir(folder);
 }
@@ -194,6 +229,7 @@ bool first_programs_look(const char *run, char *text, size_t text_bytes)
     static json_t *told;
     char names[MOST_NAMED * 128];
     first_versions_mark(run, FIRST_VERSIONS_RESTARTED);
+    json_object_clear(built);
     int count = name_edits(run, told = told ? told : json_object(), names, sizeof names);
     snprintf(
         text, text_bytes,

@@ -147,6 +147,12 @@ static bool is_users_own(const char *path, const struct stat *status)
            !is_hidden_at_home(path);
 }
 
+/* Returns how much of a file to sum up: all of it, as long as the process has not summed much. */
+static int64_t choose_summed_bytes(int64_t size, int64_t sampled_bytes)
+{
+    return size <= MOST_SUMMED_BYTES - inputs.summed_bytes ? size : sampled_bytes;
+}
+
 /* A loading process reads items, and a younger file may be one that the task has made. */
 static bool keep(const char *path, const struct stat *status, bool opens)
 {
@@ -166,7 +172,7 @@ static bool keep(const char *path, const struct stat *status, bool opens)
         return false;
     bool copies = weight <= MOST_COPIED_BYTES - inputs.copied_bytes &&
                   (privacy == PRIVATE_NOT || (privacy == PRIVATE_BY_UMASK && !is_data));
-    int64_t summed_bytes = size <= MOST_SUMMED_BYTES - inputs.summed_bytes ? size : SAMPLED_BYTES;
+    int64_t summed_bytes = choose_summed_bytes(size, SAMPLED_BYTES);
     if (first_versions_keep(files.run, path, status, copies, summed_bytes)) {
         ++*count;
         inputs.copied_bytes += copies ? weight : 0;
@@ -229,11 +235,15 @@ static void list_others(const char *list)
     struct stat status;
     uint64_t sums[2];
     FILE *file = inputs.others.count > 0 && path_make_parents(list) ? fopen(list, "wxe") : NULL;
-    for (const struct row *row = NULL; file && (row = table_next(&inputs.others, row));)
-        if (stat(row->path, &status) == 0 && time_ns(status.st_ctim) <= inputs.begun_ns &&
-            first_versions_sum(row->path, status.st_size, SAMPLED_BYTES_OF_OTHERS, job_nodes(),
-                               sums))
-            fprintf(file, "%" PRIx64 " %s%c", sums[1], row->path, '\0');
+    for (const struct row *row = NULL; file && (row = table_next(&inputs.others, row));) {
+        if (stat(row->path, &status) != 0 || time_ns(status.st_ctim) > inputs.begun_ns)
+            continue;
+        int64_t bytes = choose_summed_bytes(status.st_size, SAMPLED_BYTES_OF_OTHERS);
+        bytes = bytes > SAMPLED_BYTES_OF_OTHERS ? bytes : SAMPLED_BYTES_OF_OTHERS;
+        inputs.summed_bytes += bytes < status.st_size ? bytes : status.st_size;
+        if (first_versions_sum(row->path, status.st_size, bytes, job_nodes(), sums))
+            fprintf(file, "%" PRIx64 " %" PRId64 " %s%c", sums[1], bytes, row->path, '\0');
+    }
     if (file && fclose(file) != 0)
         files_warn(list, "%s, so a restart may read changed inputs", strerror(errno));
 }
@@ -247,11 +257,11 @@ static bool find_changed_other(const char *list)
     FILE *file = inputs.younger.count > 0 ? fopen(list, "re") : NULL;
     for (size_t room = 0; file && !is_found && getdelim(&line, &room, '\0', file) > 0;) {
         uint64_t first = strtoull(line, &path, 16);
-        is_found =
-            *path++ && table_find(&inputs.younger, path) && stat(path, &status) == 0 &&
-            first_versions_sum(path, status.st_size, SAMPLED_BYTES_OF_OTHERS, job_nodes(), sums) &&
-            sums[1] != first && !first_versions_is_live(files.run, path) &&
-            path_join(inputs.lost, path, "");
+        int64_t bytes = strtoll(path, &path, 10);
+        is_found = *path++ && table_find(&inputs.younger, path) && stat(path, &status) == 0 &&
+                   first_versions_sum(path, status.st_size, bytes, job_nodes(), sums) &&
+                   sums[1] != first && !first_versions_is_live(files.run, path) &&
+                   path_join(inputs.lost, path, "");
     }
     free(line);
     if (file)
