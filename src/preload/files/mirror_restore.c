@@ -213,18 +213,6 @@ static bool bring_back(const struct versions *file, const char *source)
     return true;
 }
 
-/* The script may clear away an output behind its command, as it does without onward. */
-static bool was_cleared_earlier(const char *path, const struct output *output)
-{
-    char above[PATH_MAX];
-    struct stat status;
-    for (bool has_more = !output->host && path_join(above, path, ""); has_more;
-         has_more = path_go_up(above))
-        if (lstat(above, &status) == 0)
-            return job_time_ns(status.st_ctim, 0) < files.job.begin_ns;
-    return false;
-}
-
 static int restore_file(const char *path, const struct output *output, bool is_made_again)
 {
     struct versions file;
@@ -245,8 +233,7 @@ static int restore_file(const char *path, const struct output *output, bool is_m
         path_date_directory(path);
         writers_adopt(path);
     } else
-        (is_made_again || (output->flags & (OUTPUT_UNSURE | OUTPUT_UNKEPT)) ||
-                 (files.rank < 0 && was_cleared_earlier(path, output))
+        (is_made_again || (output->flags & (OUTPUT_UNSURE | OUTPUT_UNKEPT))
              ? files_warn
              : doubts_add)(path, "%s, and has been %s since. onward has no copy of it",
                            output->flags & OUTPUT_UNSURE ? "was written while this command ran"
