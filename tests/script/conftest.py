@@ -41,6 +41,14 @@ def pytest_unconfigure():
     gc.unfreeze()
 
 
+def _receive(connection):
+    """A script that ends before it has read its state resets the connection. Its last messages follow."""
+    try:
+        return connection.recv(4096)
+    except ConnectionResetError:
+        return connection.recv(4096)
+
+
 def _fork(folder, variables, work):
     compiled.watch_draws()  # Each fork would search all imports again.
     gc.freeze()  # As in the preloader: a collection in the fork would copy each page of the imports.
@@ -154,7 +162,7 @@ class Task:
         outcome = types.SimpleNamespace(steps=[], warnings=[], unsaved=[], difference=None, restart=None,
                                         is_proof=False, failure=None, is_verified=False,
                                         lacks_witness=False, is_refused=False, last=None)
-        for data in iter(lambda: connection.recv(4096), b""):
+        for data in iter(lambda: _receive(connection), b""):
             (kind, code, step, _, _), text = HEAD.unpack_from(data), data[HEAD.size:].decode(errors="replace")
             if kind == member.STEP:
                 outcome.steps.append(step)

@@ -104,18 +104,29 @@ def test_restart_computes_with_no_other_constant(task, form):
         assert (again.difference, again.result["value"]) == (None, expected["value"])
 
 
+@pytest.mark.parametrize("targets, wanted", [("22", "2.0"), ("23", "1.0")], ids=["edited", "drawn"])
+def test_resume_takes_a_small_constant_only_if_it_repeats(task, targets, wanted):
+    made, _, _ = begun(task, "shapes_doubts.held_out", FORM="small", TARGET="1")
+    begin_by_person(made)
+    again = next(each for each in (made.start(5, never, FORM="small", TARGET=target) for target in targets)
+                 if not each.restart)
+    assert (again.difference, again.result["value"][1]) == (None, wanted)
+
+
 def test_restart_refuses_a_changed_input_among_many(task, tmp_path):
     made = task("shapes_doubts.many_inputs")
     os.mkdir(tmp_path / "data")
     for number in range(300):
         (tmp_path / "data" / str(number)).write_text("1")
+    blanks = " " * 200_000  # Samples of the file would miss its middle.
+    (tmp_path / "data" / "299").write_text(f"{blanks}1{blanks}")
     time.sleep(0.02)  # The times of files are coarse.
     begin_by_person(made)
     first = made.start()
     (made.run / "first-versions" / "restarted").symlink_to("1")
-    (tmp_path / "data" / "299").write_text("2")
+    (tmp_path / "data" / "299").write_text(f"{blanks}2{blanks}")
     assert made.start(9, never).failure and "data/299 has changed since" in made.text("work.err")
-    (tmp_path / "data" / "299").write_text("1")
+    (tmp_path / "data" / "299").write_text(f"{blanks}1{blanks}")
     assert made.start(9, never).result["value"] == first.result["value"]
 
 

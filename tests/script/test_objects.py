@@ -137,6 +137,7 @@ def test_baseline_ends_with_the_script(task, monkeypatch):
 def test_edit_of_a_small_constant_counts(task):
     made, _, _ = begun(task, "shapes_objects.edited_constant")
     begin_by_person(made)
+    assert made.start(7, WEIGHT="2").restart
     assert made.start(7, WEIGHT="2").result["value"] == ["2.0", ["'2'", "'2'"]]
 
 

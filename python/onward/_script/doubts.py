@@ -5,6 +5,7 @@ the task, with all of its state, unless the user has accepted it.
 """
 import ctypes
 import os
+import zlib
 from typing import Any, Dict, Iterable, List
 
 from .._runtime import doubt_file
@@ -71,6 +72,20 @@ class Doubts:
     def record_unless_timed(self, text: str) -> None:
         """As record(), for repeated steps that differ. With the clock, they differ without onward too."""
         (self._start.warn if clocks.was_read else self.record)(text)
+
+    def list_drawn(self, constants: Dict[str, Any]) -> List[str]:
+        """Gets the bytes of the small constants that differ after a person's resume. A second start repeats
+        an edit. It does not repeat a value that the setup draws without a seed, as a split of the data."""
+        if not constants:
+            return []
+        path, edition = self._start.own_file("edited_constants"), self._start.edition
+        checksums = {name: zlib.crc32(bytes(data.tolist())) for name, data in constants.items()}
+        attempt = notes.read(path)
+        if not attempt or attempt[0] != edition:
+            notes.write(path, attempt := [edition, checksums])
+            self._start.start_again(f"{describe_constant(next(iter(checksums)))}: the script starts once "
+                                    "more, to tell an edit from chance")
+        return [name for name, checksum in checksums.items() if attempt[1].get(name) != checksum]
 
     def judge_constants(self, checksums: Dict[str, str]) -> None:
         """Gets the constants that differ from the first start's, and that no copy has. Two starts that agree

@@ -101,7 +101,12 @@ class Restorer:
                     others[restore.name(path)] = checksum
                 else:
                     restore.load_memory(path, data)
+            edited = restore.edited_constants()
+            drawn = self._start.doubts.list_drawn({restore.name(path): own for path, _, own in edited})
             self._start.doubts.judge_constants(others)
+            for path, saved, _ in edited:
+                if restore.name(path) in drawn:
+                    restore.load_memory(path, saved)
             for kind in sorted(restore.unmade):
                 self._start.doubts.refuse(f"the saved state has a {kind}, and onward cannot make one. "
                                           "onward.keep() in the script saves it by calls")

@@ -62,6 +62,15 @@ class Restore(Maker):
         elif size:
             arrays.plain(value)[...] = data.numpy().view(value.dtype).reshape(value.shape)
 
+    def edited_constants(self) -> List[Tuple[int, Any, Any]]:
+        """Returns the path, the saved bytes and the present ones of each small constant that differs."""
+        constants = set(self._tree.get("small_constants", ()) if self.takes_edits else ())
+        found = [(path, self._blob(blob), self._baseline.first_memory(self._entries[path]))
+                 for path, blob in self._tree["memories"]
+                 if path in constants and self._entries[path] and self.base(path) is not ABSENT]
+        return [(path, saved, own) for path, saved, own in found
+                if own is not None and len(own) == len(saved) and not torch.equal(own.cpu(), saved)]
+
     def other_constants(self) -> List[Tuple[int, str, Any]]:
         """Returns the path, the wanted checksum and the present one of each unchanged memory that differs."""
         found = []
