@@ -19,6 +19,7 @@ import torch
 from torch.optim import lr_scheduler
 from torch.utils.data import DataLoader, random_split
 
+from onward._script.files import libfiles
 from shapes import STEPS, Items, begin, main, update
 
 episodes = 0
@@ -316,6 +317,17 @@ def held_out():
     for _ in range(12):
         update(model, optimizer, torch.randn(4, 4))
     return model, 1.0 if form == "unfilled" else targets[0].item()
+
+
+def input_of_each_step():
+    model, optimizer = begin()
+    for step in range(12):
+        if step == 7:
+            with libfiles.suspended():  # as somebody else
+                os.remove("../scale")
+        with open("../scale") as file:
+            update(model, optimizer, torch.randn(4, 4) * int(file.read()))
+    return model, None
 
 
 def many_inputs():

@@ -4,6 +4,7 @@ import os
 import time
 
 import pytest
+from onward._script import member
 from test_shapes import begun, needs
 
 ACCEPTED = {"is_unchecked": True}
@@ -128,6 +129,17 @@ def test_restart_refuses_a_changed_input_among_many(task, tmp_path):
     assert made.start(9, never).failure and "data/299 has changed since" in made.text("work.err")
     (tmp_path / "data" / "299").write_text(f"{blanks}1{blanks}")
     assert made.start(9, never).result["value"] == first.result["value"]
+
+
+def test_input_that_is_away_fails_the_repeated_setup(task, tmp_path):
+    """That is the launcher's evidence of an outage, also if no step is left to repeat."""
+    made = task("shapes_doubts.input_of_each_step")
+    (tmp_path / "scale").write_text("1")
+    time.sleep(0.02)
+    begin_by_person(made)
+    assert made.start().failure
+    (made.run / "first-versions" / "restarted").symlink_to("1")
+    assert made.start(max(made.snapshots), never).failure[0] == member.IN_REPEATED_SETUP
 
 
 def test_helpers_are_no_reason_to_refuse(task):

@@ -35,12 +35,17 @@ def _reading_code(plain: Callable[..., Any]) -> Callable[..., Any]:
     return read
 
 
+def release(path: Any) -> None:
+    """From now on, each start reads this file as it is."""
+    if isinstance(path, (str, bytes, os.PathLike)) and hasattr(_library, "onward_files_take_edit"):
+        _library.onward_files_take_edit(os.fsencode(path))
+
+
 def _taking_edit(plain: Callable[..., Any]) -> Callable[..., Any]:
     """A program that loads a module again wants its new version."""
     @functools.wraps(plain)
     def reload(module: Any) -> Any:
-        if isinstance(path := getattr(module, "__file__", None), str):
-            _library.onward_files_take_edit(os.fsencode(path))
+        release(getattr(module, "__file__", None))
         return plain(module)
     return reload
 

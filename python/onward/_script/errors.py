@@ -74,6 +74,13 @@ def cause(error: Optional[BaseException]) -> int:
     return 0 if seen == errno.ENOENT else seen  # Each import looks for files that are missing.
 
 
+def release_missing_file(error: Optional[BaseException]) -> None:
+    """A first version would carry the next start through its setup, and an outage would look like a bug."""
+    for each in _chain(error):
+        if isinstance(each, FileNotFoundError):
+            first_versions.release(each.filename)
+
+
 def _is_new(run: str, error: BaseException) -> bool:
     """Keeps the traceback in the run directory. The launcher empties that folder as it begins."""
     lines = traceback.format_exception(type(error), error, error.__traceback__)

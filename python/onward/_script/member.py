@@ -121,6 +121,7 @@ class Member:
         error = sys.exc_info()[1]
         if isinstance(error, SystemExit) and error.__context__:  # as torch.multiprocessing ends a process
             error = error.__context__
+        errors.release_missing_file(error)
         raised = f"{type(error).__name__}{errors.place(error)}"
         self.say(FAILS, f"the script raises {raised}\0{raised}", self.stage, exit_status, errors.cause(error))
 
