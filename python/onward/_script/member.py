@@ -122,6 +122,7 @@ class Member:
         stage = ON_PURPOSE if errors.is_debuggers_quit(error) else self.stage
         if isinstance(error, SystemExit) and error.__context__:  # as torch.multiprocessing ends a process
             error = error.__context__
+        errors.release_missing_file(error)
         raised = f"{type(error).__name__}{errors.place(error)}"
         self.say(FAILS, f"the script raises {raised}\0{raised}", stage, exit_status, errors.cause(error))
 
