@@ -227,6 +227,7 @@ python_files = \
 	python/onward/lightning/progress.py \
 	python/onward/lightning/rank_loaders.py \
 	python/onward/lightning/refusals.py \
+	python/onward/lightning/shared_batches.py \
 	python/onward/lightning/steps.py \
 	python/onward/lightning/strategy.py \
 	python/onward/lightning/writing.py \

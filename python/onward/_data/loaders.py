@@ -154,8 +154,10 @@ def _fetch_now(loader: "DataLoader[Any]", request: _Request) -> Dict[Optional[in
 
 class _Batch(cutting.Batch):
     def __init__(self, loader: "DataLoader[Any]", request: _Request,
-                 loaded: Dict[Optional[int], Any], own_parts: Callable[[], Sequence[int]]) -> None:
+                 loaded: Dict[Optional[int], Any], own_parts: Callable[[], Sequence[int]],
+                 find_later: Callable[[int], Optional["_Batch"]]) -> None:
         super().__init__(len(request.indices))
+        self.find_later = find_later
         self._loader, self._request, self._loaded, self._own_parts = loader, request, loaded, own_parts
         self.is_first_read = False  # A hook of a trainer may look at the batch of rank 0 in every step.
 
@@ -188,6 +190,7 @@ class Loader(sources.Source):
         super().__init__(loader)
         self._seed, self._parts, self._own_parts = seed, parts, own_parts
         self._request = _Request([], 0, parts, [])
+        self._drawn: Dict[int, List[Any]] = {}  # the indices of the coming batches, by their number
 
     def _index_batches(self) -> Iterator[List[Any]]:
         """Draws the first batches at once, as a DataLoader does, and the others while the program is paused.
@@ -196,19 +199,34 @@ class Loader(sources.Source):
         """
         batches = iter(self._data.batch_sampler)
         torch.empty((), dtype=torch.int64, device="cpu").random_(generator=self._data.generator)  # its seed
-        first = [list(each) for each in itertools.islice(batches, _CHUNK)]
+
+        def draw(number: int) -> List[List[Any]]:
+            chunk = [list(each) for each in itertools.islice(batches, _CHUNK)]
+            self._drawn = {index: each for index, each in self._drawn.items() if index > self.index}
+            self._drawn.update(enumerate(chunk, number * _CHUNK))
+            return chunk
+
+        first = draw(0)
 
         def later() -> Iterator[List[Any]]:
             for number in itertools.count():
                 outside = seeds.snapshot()
                 seeds.plant(seeds.mix(self._seed, -1, number))
-                chunk = [list(each) for each in itertools.islice(batches, _CHUNK)]
+                chunk = draw(number + 1)
                 seeds.restore(outside)
                 yield from chunk
                 if len(chunk) < _CHUNK:
                     return
 
         return itertools.chain(first, later() if len(first) == _CHUNK else ())
+
+    def _find_later(self, ahead: int) -> Optional[_Batch]:
+        """The batch so far behind the newest. None: the sampler has not given it yet, and is left alone."""
+        index = self.index + ahead
+        if index not in self._drawn:
+            return None
+        request = _Request(self._drawn[index], seeds.mix(self._seed, index), self._parts, [])
+        return _Batch(self._data, request, {}, tuple, lambda _ahead: None)
 
     def _requests(self, batches: Iterator[List[Any]], asked: Deque[_Request]) -> Iterator[_Request]:
         """The loading processes work ahead, on what the program has used of the newest batch."""
@@ -249,7 +267,7 @@ class Loader(sources.Source):
                          or digests.differ(mark["digest"], digests.digest(self.sample()))):
                 break
             mark = None
-            batch = _Batch(self._data, self._request, loaded, self._own_parts)
+            batch = _Batch(self._data, self._request, loaded, self._own_parts, self._find_later)
             yield batch
             self._batch = batch
         if mark:

@@ -49,8 +49,11 @@ class RankBatch(cutting.Batch):
     """One batch of each rank. Outside of task.split() it acts as that of rank 0."""
 
     def __init__(self, fetch: Callable[[int], Any], compare_ranks: Callable[[], Likeness],
-                 share: Optional[Callable[[], Any]]) -> None:
+                 share: Optional[Callable[[], Any]],
+                 find_later: Optional[Callable[[int], Optional["RankBatch"]]] = None) -> None:
+        """find_later(ahead) gives the batch of a later step, if that is known."""
         super().__init__(world.size)
+        self.find_later = find_later
         self._fetch, self.compare_ranks, self._share = fetch, compare_ranks, share
         self.is_on_every_worker = share is None
         self._loaded: Dict[int, Any] = {}
@@ -188,8 +191,14 @@ class RankLoader:
         def fetch(rank: int) -> Any:
             batches = step.load(rank)[0] if isinstance(step, cutting.Batch) else step[rank]
             return batches if self._accumulated else batches[0]
+
+        def find_later(ahead: int) -> Optional[RankBatch]:
+            later = step.find_later(ahead)
+            return None if later is None else self.wrap(later)
+
         return RankBatch(fetch, lambda: self._compare_ranks(step),
-                         step.share if isinstance(step, Round) else None)
+                         step.share if isinstance(step, Round) else None,
+                         None if self.data is self._rounds else find_later)
 
     def _compare_ranks(self, step: Any) -> Likeness:
         def are_alike(found: Sequence[Any]) -> bool:

@@ -132,6 +132,7 @@ class Parts:
         """See Task.split(). All parts are computed again until accepts(collected) is true.
 
         prepare(playing) may have rounds, and may compute the beginning of a part within playing(part).
+        playing(part, ahead) is for the same part of the step that is so many steps ahead.
         """
         steps, count = self._steps, cutting.count_items(batch)
         if steps.source is None:
@@ -184,15 +185,15 @@ class Parts:
         steps.forget_start()
         self._take_total(total, told, summand, weight == "sum")
 
-    def _plant(self, call: _Call, part: int) -> None:
-        seed = seeds.mix(self._steps.position.seed or 0, self._member.step, self._steps.splits, part)
+    def _plant(self, call: _Call, part: int, ahead: int = 0) -> None:
+        seed = seeds.mix(self._steps.position.seed or 0, self._member.step + ahead, self._steps.splits, part)
         seeds.plant(seed, call.generators)
 
     @contextlib.contextmanager
-    def _playing_ahead(self, call: _Call, part: int) -> Iterator[List[str]]:
+    def _playing_ahead(self, call: _Call, part: int, ahead: int = 0) -> Iterator[List[str]]:
         """Leaves the model as it was. Afterwards the list names what a later batch of the part could see."""
         effects: List[str] = []
-        self._plant(call, part)
+        self._plant(call, part, ahead)
         self._metrics, self._skips = {}, False
         self._member.whereabouts.part, self._steps.open_call, self._summand = part, "split", call.summand
         with self._stage.running(part, 1) as sent:

@@ -10,6 +10,7 @@ from . import fsdp, rank_loaders, refusals
 from .effects import Effects, Record
 from .manual import Gradients, ManualStep, add_gradients, take_gradients
 from .private import is_of_lightning, is_overridden, pl
+from .shared_batches import SharedBatches
 
 _MOST_TRAINING_METRICS = 4  # The other names are left for the validation.
 
@@ -35,6 +36,7 @@ class SharedSteps:
         self._is_sharded = bool(fsdp.Shards.of(self._module))
         self.held: Dict[str, Gradients] = {}  # Sharded gradients outlive task.split() only if they are kept.
         self._gradients: Gradients = []  # from training_step() to backward()
+        self._shared = SharedBatches(trainer, session, self.effects)
         self.manual: Optional[ManualStep] = None
         self._shares_validation = True
 
@@ -53,14 +55,14 @@ class SharedSteps:
         return self._trainer.strategy.batch_to_device(batch, dataloader_idx=loader_index)
 
     # ---- training --------------------------------------------------------------------------------
-    def train(self, batch: Any, run: Callable[[Any], Any]) -> Any:
-        """run(piece) is the inherited training_step()."""
+    def train(self, batch: Any, run: Callable[[Any, int], Any]) -> Any:
+        """run(piece, ahead) is the inherited training_step(), for the batch so far behind the running one."""
         session = self._session
-        session.begin_ranks("Lightning's Trainer", batch)
+        session.begin_ranks("Lightning's Trainer", batch, self._trainer.accumulate_grad_batches > 1)
         self.effects.changes.begin("training")
 
-        def run_part(piece: Any) -> Any:
-            return run(self.transfer(piece))
+        def run_part(piece: Any, ahead: int = 0) -> Any:
+            return run(self.transfer(piece), ahead)
 
         self._task.step_loop.start.enter_split()
         self._task.step_loop.rollback.is_last_step |= _may_be_last_step(self._trainer)
@@ -73,7 +75,7 @@ class SharedSteps:
         session.replace_lost_writer()
         return self._replay()
 
-    def _share(self, batch: Any, run: Callable[[Any], Any]) -> None:
+    def _share(self, batch: Any, run: Callable[[Any, int], Any]) -> None:
         """Lightning clears the gradients behind training_step(), so they wait for backward()."""
         module, task, trainer = self._module, self._task, self._trainer
         parameters = self._list_parameters()
@@ -84,16 +86,23 @@ class SharedSteps:
         # Further outputs may be large, and only a hook of the user's reads them.
         is_read = any(not is_of_lightning(type(each).on_train_batch_end.__module__)
                       for each in (module, *trainer.callbacks))
-        for piece in task.split(batch):
+
+        def work(piece: Any, ahead: int) -> Record:
             with self.effects.recording(piece) as record:
-                output = run(piece)
+                output = run(piece, ahead)
             loss = _loss_in(output)
             record["output"] = output if is_read and not world.played or loss is None else loss
             if isinstance(loss, torch.Tensor):
                 self.compute_gradient(loss / trainer.accumulate_grad_batches)
-            else:
+            return record
+
+        prepare = self._shared.begin_batch(batch, work)
+        for piece in task.step_parts.split(batch, "items", prepare=prepare):
+            record = self._shared.take_record(world.played or 0, piece) or work(piece, 0)
+            if not isinstance(_loss_in(record["output"]), torch.Tensor):
                 task.skip()
             task.collect(record)
+        self._shared.end()
         self._gradients = take_gradients(parameters)
         add_gradients(parameters, self.held.pop("gradients"))
 

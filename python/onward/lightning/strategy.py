@@ -255,7 +255,8 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
     # ---- training --------------------------------------------------------------------------------
     def training_step(self, batch: Any, *rest: Any) -> Any:
         inherited = super().training_step
-        return self._steps.train(batch, lambda piece: self._run(inherited, piece, *rest))
+        return self._steps.train(batch, lambda piece, ahead: self._run(
+            inherited, piece, *(batch_idx + ahead for batch_idx in rest)))
 
     def backward(self, closure_loss: torch.Tensor, optimizer: Any, *arguments: Any, **options: Any) -> Any:
         manual, module = self._steps.manual, self.lightning_module

@@ -144,6 +144,7 @@ class Changes:
         self._watch: Optional[Watch] = None
         self._is_thorough = False
         self.has_left_cache = False  # the newest recording
+        self.is_followed, self.newest = False, ""  # Meanwhile `newest` names what a step or a hook changes.
         self._rest: Optional[Rest] = None
         self._young: Set[Path] = set()  # to objects that the newest thorough step has not seen
         self._late: Set[Path] = set()  # to the bulk that has changed while nobody looked
@@ -193,6 +194,9 @@ class Changes:
 
         A reset does not show in a list or tensor that is empty already, so that follows those beside it.
         """
+        if self.is_followed and self._watch:
+            self.newest = next((_name((*path, key)) for path, note in self._watch.changed()
+                                for key, _, _ in note.differences()), self.newest)
         if not self._of_ranks or not self._watch:
             return
         holders = set()
@@ -409,6 +413,7 @@ class Changes:
     def apply_ranks(self, records: List[Record]) -> None:
         """Takes the record of each rank."""
         found = [(kind, path) for kind in ("changed", "appended") for path in _paths_of(records, kind)]
+        self.newest = _name(found[0][1]) if found else self.newest
         for kind, path in sorted(found, key=lambda each: len(each[1]) - (each[1][-1] == CONTENTS)):
             self._apply_others(kind, path, records)
         for each in records[1:]:

@@ -86,6 +86,16 @@ class _Seat(NamedTuple):
     turn_s: float
 
 
+class _Meeting(NamedTuple):
+    """All workers find the same, but for `worker`."""
+
+    shares: List[range]
+    worker: int
+    spare_heads: int  # that each worker has room for beside the smallest share; 0: the ranks stay whole
+    turn: float  # the time of a turn, in batches
+    meetings: Any  # a process_group.Meetings, or None
+
+
 def _flat(tensor: torch.Tensor) -> torch.Tensor:
     return tensor.as_strided([tensor.numel()], [1])
 
@@ -158,33 +168,8 @@ class SharedRanks:
         seats = [_Seat(*numbers[at:at + width]) for at in range(0, len(numbers), width)]
         return [each for each in seats if each.ranks], rank
 
-    def _choose(self, seats: List[_Seat], batches: int) -> Tuple[int, Turns]:
-        """The quickest way: the most batches of a worker, and the turns. All workers find the same."""
-        shares = [range(int(each.first), int(each.first + each.ranks)) for each in seats]
-        least, most = min(map(len, shares)), max(map(len, shares))
-        room = int(min(each.most_heads for each in seats))
-        best: Tuple[int, Turns] = most * batches, []
-        if most != least + 1 or not room:
-            return best
-        if room < most:
-            self._stay_whole("the gradients of several ranks do not fit into the memory, or into a sum "
-                             "without backend=\"gloo\"")
-            return best
-        turn = max(each.turn_s for each in seats) / (max(each.batch_s for each in seats) or 1)
-        costs = [(slack + turn * math.ceil((batches - slack) / slack), slack) for slack in range(1, batches)]
-        for _, slack in sorted(each for each in costs if each[0] < batches):
-            if turns := plan(shares, batches, slack, room - least):
-                return least * batches + slack, turns
-        self._turn_s.append(0.9 * min(self._turn_s))  # A later step measures it again.
-        return best
-
-    def _stay_whole(self, cause: str) -> None:
-        self._session.warn(f"each rank stays on one worker, since {cause}. So a step takes as long as the "
-                           "worker with the most ranks")
-
-    # ---- a step ----------------------------------------------------------------------------------
-    def begin(self, batch: RankBatch, batches: int, work: Work) -> Optional[Callable[[Any], None]]:
-        """Is called before task.split(). The result is that call's `prepare`, which makes the heads."""
+    def _begin_step(self, batch: RankBatch, batches: int) -> Optional[_Meeting]:
+        """None: no lineup could share out this step."""
         task, self._running = self._task, None
         if batches < 2 or task.parts < 3 or not task.runtime.is_launched \
                 or self._steps.rollback.is_audit_due():
@@ -198,7 +183,42 @@ class SharedRanks:
         self._pause = max(0, self._pause - 1)
         if obstacle and task.parts % len(seats):
             self._stay_whole(obstacle)
-        most, turns = self._choose(seats, batches)
+        shares = [range(int(each.first), int(each.first + each.ranks)) for each in seats]
+        least, most = min(map(len, shares)), max(map(len, shares))
+        room = int(min(each.most_heads for each in seats)) * (most == least + 1)
+        if 0 < room < most:
+            self._stay_whole("the gradients of several ranks do not fit into the memory, or into a sum "
+                             "without backend=\"gloo\"")
+        turn = max(each.turn_s for each in seats) / (max(each.batch_s for each in seats) or 1)
+        return _Meeting(shares, worker, max(0, room - least), turn, meetings)
+
+    def _doubt_turn(self) -> None:
+        """Turns seem too slow to pay. A later step measures one again."""
+        self._turn_s.append(0.9 * min(self._turn_s))
+
+    def _choose(self, meeting: _Meeting, batches: int) -> Tuple[int, Turns]:
+        """The quickest way: the most batches of a worker, and the turns."""
+        sizes = list(map(len, meeting.shares))
+        if meeting.spare_heads:
+            costs = [(slack + meeting.turn * math.ceil((batches - slack) / slack), slack)
+                     for slack in range(1, batches)]
+            for _, slack in sorted(each for each in costs if each[0] < batches):
+                if turns := plan(meeting.shares, batches, slack, meeting.spare_heads):
+                    return min(sizes) * batches + slack, turns
+            self._doubt_turn()
+        return max(sizes) * batches, []
+
+    def _stay_whole(self, cause: str) -> None:
+        self._session.warn(f"each rank stays on one worker, since {cause}. So a step takes as long as the "
+                           "worker with the most ranks")
+
+    # ---- a step ----------------------------------------------------------------------------------
+    def begin(self, batch: RankBatch, batches: int, work: Work) -> Optional[Callable[[Any], None]]:
+        """Is called before task.split(). The result is that call's `prepare`, which makes the heads."""
+        if not (meeting := self._begin_step(batch, batches)):
+            return None
+        worker, meetings = meeting.worker, meeting.meetings
+        most, turns = self._choose(meeting, batches)
         self._running = time.monotonic(), most, len(turns)
 
         def make_heads(playing: Callable[..., Any]) -> None:
@@ -232,7 +252,8 @@ class SharedRanks:
             return
         begin_s, most, turns = self._running
         if turns:
-            self._turn_s.append(max(0, time.monotonic() - begin_s - most * min(self._batch_s)) / turns)
+            batches_s = most * min(self._batch_s, default=0)
+            self._turn_s.append(max(0, time.monotonic() - begin_s - batches_s) / turns)
         else:
             self._batch_s.append((time.monotonic() - begin_s) / most)
 
@@ -283,6 +304,8 @@ class SharedRanks:
             return message if part == self._task.own_parts.start else b""
 
         told = [each for each in shared_map.exchange(self._task, self._steps, compute) if each]
+        if sum(len(heads) for _, heads in told) < len(stints):
+            self._running = None  # The time of this step says nothing about a turn.
         inherited = {each.rank for each in stints if each.heir == worker}
         for rank, end, totals, generators, gradients in (each for _, heads in told for each in heads):
             if arrived and rank in arrived:
