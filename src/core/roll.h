@@ -29,7 +29,7 @@ struct roll_answer {
     int64_t wish;
     int64_t bytes; /* of the total that it wants, or of the state that it offers for WISH_NEXT */
     /* These are the fields of struct kept_place: */
-    int64_t round, step, is_finished, lineup, result_lineup, result_bytes;
+    int64_t round, step, is_finished, lineup, result_lineup, result_bytes, meeting_round;
     struct salvage_holding holding; /* of the total that it wants */
     int64_t has_shards;
     struct roll_pause pause;
@@ -48,6 +48,7 @@ struct roll_verdict {
     int32_t stray;   /* a holder whose call contradicts the leader's; -1: none */
     bool is_agreed;  /* all holders are in the same round, with the same wish */
     bool has_shards; /* some worker knows that the task has shards */
+    bool meets;      /* the newest round is a meeting; see struct kept_place */
     bool saves;      /* all workers are ready for the same checkpoint */
     bool holds;      /* some worker must not go on yet */
 };

@@ -12,7 +12,7 @@ import struct
 import weakref
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
-VERSION = 2
+VERSION = 3
 READY, NEEDS_MPI, RELAY, REFUSED = range(1, 5)
 SUM_BEGIN, SUM_ADD, BUSY, GIVE_UP, SAVED, WARN, OFFERED, WRITTEN = range(32, 40)
 NEXT, SUM_BUFFER, SUM_END = range(48, 51)
@@ -70,7 +70,8 @@ class Place(C.Structure):
     _fields_ = [*((name, C.c_int64) for name in ("round", "step", "step_round", "is_finished", "has_turn",
                                                  "lineup", "result_lineup", "result_bytes")),
                 ("result", C.c_ubyte * 65000), ("has_shards", C.c_int64), ("least_workers", C.c_int64),
-                *((name, C.c_int64) for name in ("shares_saving", "saver_rank", "saver_count", "rejoins"))]
+                *((name, C.c_int64) for name in ("shares_saving", "saver_rank", "saver_count", "rejoins",
+                                                 "meeting_round"))]
 
 
 def connect_to_own_user(connection: socket.socket, address: str) -> None:

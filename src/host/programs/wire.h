@@ -17,7 +17,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-enum { WIRE_VERSION = 2, WIRE_MAX_BYTES = 65536, WIRE_MAX_FDS = 8, WIRE_ADDRESS_BYTES = 64 };
+enum { WIRE_VERSION = 3, WIRE_MAX_BYTES = 65536, WIRE_MAX_FDS = 8, WIRE_ADDRESS_BYTES = 64 };
 
 enum wire_kind {
     /* From a program to the keeper; code is WIRE_VERSION, and `a` the number of the program. */

@@ -36,6 +36,9 @@ struct kept_place {
     int64_t shares_saving;           /* of onward_share_saving */
     int64_t saver_rank, saver_count; /* for onward_saver; a count of 0: the whole state is wanted */
     int64_t rejoins; /* A resident program that is outdated in this call joins as a newcomer. */
+    /* The newest round before which a newcomer has got the state, or the subtasks were dealt anew.
+     * All holders that begin a step with that round know it, so their programs can meet then. */
+    int64_t meeting_round;
 };
 
 /* Where a state belongs. Checkpoints store these three numbers. */

@@ -106,6 +106,8 @@ static void take(struct onward *ow)
     deal->bounds[ow->role.size] = ow->options.subtask_count;
     deal->taken = deal->agreed;
     speed_begin_deal(ow, deal->taken);
+    if (ow->kept)
+        ow->kept->place->meeting_round = ow->kept->place->round;
 }
 
 void deal_begin_step(struct onward *ow)

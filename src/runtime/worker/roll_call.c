@@ -199,6 +199,10 @@ static enum roll_outcome act(struct onward *ow, struct roll *roll)
         fail(ow);
         return ROLL_AGAIN;
     }
+    const struct roll_answer *leader = &roll->answers[roll->verdict.leader];
+    bool hands_over = roll->verdict.is_agreed && leader->wish == WISH_NEXT && leader->bytes > 0;
+    if (standing_of(roll, roll->rank) != ROLL_BEHIND)
+        ow->kept->place->meeting_round = hands_over || roll->verdict.meets ? leader->round : 0;
     if (roll->verdict.stray >= 0)
         refuse_stray(ow, roll);
     else if (standing_of(roll, roll->rank) == ROLL_OUTDATED)
@@ -207,8 +211,6 @@ static enum roll_outcome act(struct onward *ow, struct roll *roll)
         bring_result(ow, roll);
     if (!roll->verdict.is_agreed || roll->verdict.stray >= 0)
         return ROLL_AGAIN;
-    const struct roll_answer *leader = &roll->answers[roll->verdict.leader];
-    bool hands_over = leader->wish == WISH_NEXT && leader->bytes > 0;
     if (hands_over && !bring_state(ow, roll))
         return ROLL_AGAIN;
     agree(ow, roll, hands_over);
@@ -256,6 +258,7 @@ enum roll_outcome roll_call(struct onward *ow, enum roll_wish wish, size_t bytes
                                                        .lineup = place->lineup,
                                                        .result_lineup = place->result_lineup,
                                                        .result_bytes = place->result_bytes,
+                                                       .meeting_round = place->meeting_round,
                                                        .has_shards = kept_has_shards(ow),
                                                        .pause = worker_checkpoint_pause(ow)};
         if (wish == WISH_TOTAL)

@@ -142,6 +142,7 @@ static void run_program(struct player *player)
         if (!gets_relay(player))
             return;
     player->state = player->arrival;
+    bool is_new = player->place.round > 1;
     for (int64_t step = player->place.step; !player->is_killed; step++) {
         require(player->state == states[step], "a worker has a wrong state");
         while (onward_next(&player->ow, &role) < 0)
@@ -150,6 +151,13 @@ static void run_program(struct player *player)
         require(role.step == step, "a worker skips or repeats a step");
         if (role.step != step)
             return;
+        /* As the Python module does. The task is refused unless all workers make this call. */
+        bool meets = player->place.meeting_round == player->place.round;
+        require(meets || !is_new, "a newcomer is not met");
+        if (meets && !make_call(player, CALL_LONGER_TOTAL))
+            return;
+        player->state = states[step];
+        is_new = false;
         for (int i = 0; i < CALLS; i++) {
             enum call call =
                 player == players && step == mistaken_step ? CALL_LONGER_TOTAL : script[step][i];
