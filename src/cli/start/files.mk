@@ -14,6 +14,8 @@ libcli_la_SOURCES += \
 	src/cli/start/gang_hosts.h \
 	src/cli/start/plain_run.c \
 	src/cli/start/plain_run.h \
+	src/cli/start/refused_start.c \
+	src/cli/start/refused_start.h \
 	src/cli/start/script_start.c \
 	src/cli/start/script_start.h \
 	src/cli/start/settings.c \

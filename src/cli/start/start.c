@@ -17,6 +17,7 @@
 #include "cli/start/gang_hosts.h"
 #include "cli/start/growing_job.h"
 #include "cli/start/plain_run.h"
+#include "cli/start/refused_start.h"
 #include "cli/start/script_start.h"
 #include "cli/start/settings.h"
 #include "cli/start/start_line.h"
@@ -63,6 +64,7 @@ struct start_paths {
     uint32_t recorded_workers;               /* 0: as many as fit */
     struct script_start script;
     struct same_inputs same;
+    struct refused_start refused;
     struct command_settings command; /* which mpirun runs the task, and how */
     struct mpirun_line line;
     struct succession succession;
@@ -303,6 +305,10 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     int exit_code = ending_report(options, &result, rundir, record);
     ending_notify(notify, &result, exit_code);
     ending_tell_faults(options, rundir, incarnation, &result);
+    if (refused_start_is_due(&paths->refused, rundir, &result)) {
+        same_inputs_close(&paths->same); /* That call may write the inputs. */
+        refused_start_take_back(&paths->refused, rundir, &result, settings.has_fixed_ranks);
+    }
     return ending_leave_job(options, &paths->succession, rundir, &result, exit_code);
 }
 
@@ -333,8 +339,10 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     if (options->detaches &&
         detach_launcher(rundir, record->task, &watching.hooks, &error) != ONWARD_OK)
         return say_error(&error);
-    if (!is_successor)
+    if (!is_successor) {
         next_job_warn(record);
+        refused_start_prepare(&paths->refused, rundir);
+    }
     successor_write_charter(&paths->succession, options, record, base, *paths->relay != '\0');
     rundir_name_start(rundir, 1);
     rundir_name_term(rundir, paths->succession.won.term);
@@ -455,6 +463,7 @@ static int start_program(const struct launch_options *options, struct task_recor
              !is_complete(options, record, base, &paths->same, &exit_code))
         exit_code = refuse_task(options, paths, &error);
     same_inputs_close(&paths->same);
+    refused_start_clear(&paths->refused);
     job_outputs_close(false);
     if (*paths->obstacle)
         rundir_forget_events(rundir);

@@ -1,6 +1,7 @@
 /* failure.c - see failure.h. */
 #include "fixed_ranks/member/failure.h"
 
+#include <limits.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include "fixed_ranks/member/timeouts.h"
 #include "runtime/state/state.h"
 #include "runtime/worker/worker.h"
+#include "store/rundir/rundir.h"
 
 /* A rank often fails only because another one has died. That death is to be reported first. */
 static const double others_first_s = 1;
@@ -81,6 +83,9 @@ _Noreturn static void take_difference(struct member *member, const char *text, b
 _Noreturn static void take_refusal(struct member *member, const char *text)
 {
     char reason[SCRIPT_TEXT_BYTES];
+    char path[PATH_MAX];
+    if (file_join(path, sizeof path, member->ow->run.path, RUNDIR_REFUSED, NULL) == ONWARD_OK)
+        file_replace(path, "", 0, NULL);
     retries_give_up(member->ow->run.path, member->retries);
     news_tell(member->ow, "warning", text);
     snprintf(reason, sizeof reason,

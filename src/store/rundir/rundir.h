@@ -26,6 +26,9 @@
 #include "store/io/file.h"
 #include "store/rundir/task_kind.h"
 
+/* An empty file by which a program says that it has refused to use the stored state. */
+#define RUNDIR_REFUSED "refused"
+
 enum {
     RUNDIR_TASK_BYTES = 64, /* includes the NUL */
     /* From this step_count on, the task has no steps, and `step` counts seconds. */

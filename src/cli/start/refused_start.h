@@ -1,0 +1,36 @@
+/* refused_start.h - takes a start back if the program refuses the stored state before any step.
+ *
+ * Only the program can judge some changes, such as fewer epochs than the task has done. The
+ * launcher has stored the new command by then. The program or its member leaves RUNDIR_REFUSED. */
+#ifndef CLI_REFUSED_START_H
+#define CLI_REFUSED_START_H
+
+#include "launch/task/settings.h"
+
+enum { REFUSED_START_FILES = 5 };
+
+/* The records of a stopped or complete task. Starts as all zero, which stands for any other task.
+ */
+struct refused_start {
+    struct run_status status;
+    struct {
+        char *bytes; /* NULL: there was no such file */
+        size_t size;
+    } files[REFUSED_START_FILES];
+};
+
+/* Call this before the start changes the task. */
+void refused_start_prepare(struct refused_start *start, const struct rundir *rundir);
+
+/* Returns whether the start has ended by such a refusal, and can be taken back. */
+bool refused_start_is_due(const struct refused_start *start, const struct rundir *rundir,
+                          const struct supervise_result *result);
+
+/* A script's files have gone back to its checkpoint, and its user may yet accept the new command.
+ * So a task with fixed ranks keeps that command, and counts as stopped. */
+void refused_start_take_back(struct refused_start *start, struct rundir *rundir,
+                             const struct supervise_result *result, bool has_fixed_ranks);
+
+void refused_start_clear(struct refused_start *start);
+
+#endif
