@@ -106,7 +106,7 @@ EXTRA_DIST += bench/slow
 # What a relay costs a resident program; see doc/developers/python.md.
 bench-relay: all
 	@$(SHELL) $(srcdir)/bench/relay .
-EXTRA_DIST += bench/run-directory bench/relay bench/python_frozen.py bench/relay_train.py
+EXTRA_DIST += bench/run-directory bench/relay bench/quiet_step.py bench/python_frozen.py bench/relay_train.py
 
 # Lightning and Hugging Face beside their own DDP; see doc/users/reference/bench.md.
 EXTRA_DIST += bench/trainers.py bench/trainers_train.py

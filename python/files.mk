@@ -146,6 +146,7 @@ python_files = \
 	python/onward/_sums/partial_sums.py \
 	python/onward/_sums/process_group.py \
 	python/onward/_sums/pytree_sum.py \
+	python/onward/_sums/runs.py \
 	python/onward/_sums/summand.py \
 	python/onward/_sums/torch_sum.py \
 	python/onward/_sums/watched_group.py \

@@ -213,3 +213,22 @@ def test_a_part_cannot_change_the_batch(alike):
         return model[0].weight.grad.tolist()
 
     alike(program)
+
+
+def test_a_model_that_changes_between_steps_gets_the_plain_gradients(start):
+    torch.manual_seed(0)
+    task, model = start(1), torch.nn.Sequential(torch.nn.Linear(2, 2), torch.nn.Linear(2, 2))
+    task.keep(model=model)
+    changes = [id, lambda each: each.add_module("2", torch.nn.Linear(2, 3)),
+               lambda each: each[0].requires_grad_(False),
+               lambda each: setattr(each[1], "bias", torch.nn.Parameter(torch.ones(2))),
+               lambda each: each.requires_grad_(), lambda each: each.double()]
+    for step in task.steps(range(len(changes))):
+        model.zero_grad(set_to_none=True)
+        changes[step](model)
+        x = torch.ones(1, 2, dtype=model[0].weight.dtype)
+        trained = [each for each in model.parameters() if each.requires_grad]
+        expected = torch.autograd.grad(2 * model(x).sum(), trained)
+        for part in task.split(x, lambda _part: 3):
+            (2 * model(part).sum()).backward()
+        torch.testing.assert_close([each.grad for each in trained], list(expected))

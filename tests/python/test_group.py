@@ -154,6 +154,17 @@ def test_a_gradient_that_changes_after_it_was_sent(agree, change):
     agree(HALVES, network(), body)
 
 
+@pytest.mark.parametrize("change", [id, lambda model: model[-2].weight.grad.data.neg_()])
+def test_small_tensors_travel_together(agree, change):
+    def body(model, x):
+        model[:1 if x[0, 0] > 0.8 else None](x).square().mean().backward()
+        if model[-2].weight.grad is not None:
+            change(model)
+
+    torch.manual_seed(0)
+    agree([[(0, 1), (1, 3)]], nn.Sequential(nn.Linear(5, 1), *(nn.Linear(1, 1) for _ in range(30))), body)
+
+
 @needs_hooks
 def test_buckets_are_sent_while_backward_runs(agree, monkeypatch):
     has_sent, exchange = threading.Semaphore(0), connection.Connection.exchange

@@ -51,6 +51,12 @@ def leave_last_step(directory: str, pack: Callable[[], Optional[Tuple[int, memor
         channel.once(directory, f"last_step {os.environ.get('ONWARD_INCARNATION')}", save, SAVER_S)
 
 
+def note_refusal(directory: str) -> None:
+    """Lets the launcher take back a start that has done no step (src/cli/start/refused_start.h)."""
+    with contextlib.suppress(OSError):
+        open(os.path.join(directory, "refused"), "w").close()
+
+
 def give(_directory: str, kind: str, step: int, text: str, is_of_gpu: bool = False) -> None:
     """Accuses this host, or this process's GPU. `kind` is "kill", "failure" or "proof".
 

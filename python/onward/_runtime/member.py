@@ -360,10 +360,10 @@ class Member:
         except Exception as obstacle:  # The program's own exception has to stay the cause of the end.
             failure.tell(f"onward: the last good step is not saved: {obstacle!r}\n")
 
-    def _blame_program(self, text: str) -> None:
+    def _blame_program(self, text: str, is_refusal: bool = False) -> None:
         if self.runtime.phase != "start" and not self.runtime.is_joining:
             evidence.give(self.directory, "program", self.step, text)
-        self.runtime.give_up(text)
+        self.runtime.give_up(text, is_refusal)
 
     def _fail(self, kind: Type[BaseException], error: BaseException,
               trace: Optional[types.TracebackType]) -> None:
@@ -386,4 +386,4 @@ class Member:
                 self._hook(kind, error, trace)
             failure.tell_other_way(error)
         self._leave_last_step(error)
-        self._blame_program(failure.summary(kind, error, trace))
+        self._blame_program(failure.summary(kind, error, trace), failure.is_refusal(error))

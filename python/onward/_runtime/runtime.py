@@ -81,6 +81,7 @@ class Runtime:
         self.phase = "start"
         self.is_lost = False  # a worker was lost in this step, which will be discarded
         self.is_joining = False  # other workers have the state, and this one has not reached their step
+        self.is_loading = False  # the same for a state from a checkpoint
         self.is_summing = False  # between begin_sum() and end_sum()
         self.protected: List[Any] = []  # The library uses these arrays until the task is closed.
         self._kind = self._length = 0  # of the running sum
@@ -271,6 +272,7 @@ class Runtime:
         if self._settle(verdict) != STEP:
             self.leave()
         self.is_joining = arrival.content is not None and not arrival.is_stored
+        self.is_loading = arrival.is_stored
         return arrival
 
     @property
@@ -285,6 +287,12 @@ class Runtime:
         if self._settle(verdict) != STEP:
             self.leave()
         return arrival
+
+    @property
+    def begins_with_meeting(self) -> bool:
+        """After go_forward(): whether a newcomer or new shares may have come. All workers find the same."""
+        place = self._calls.place()
+        return place is None or bool(place.meeting_round == place.round)
 
     @property
     def can_set_step(self) -> bool:
@@ -383,10 +391,12 @@ class Runtime:
         evidence.give(self.directory, "excuse", self.role.step, text)
         self.drop_out(text)
 
-    def give_up(self, text: str) -> NoReturn:
-        """Ends the task as failed."""
+    def give_up(self, text: str, is_refusal: bool = False) -> NoReturn:
+        """Ends the task as failed, unless this start has only found that it cannot use the stored state."""
         if self.is_joining:  # The script may have been edited. That must not end a healthy training.
             self.drop_out(text)
+        if self.is_launched and (is_refusal or self.is_loading or self.phase == "start"):
+            evidence.note_refusal(self.directory)
         self._calls.give_up(self._handle, library.ERR_GAVE_UP, text.encode(errors="replace")[:255])
         while self.next() > 0:
             pass

@@ -76,6 +76,7 @@ class Steps:
         self.catches_up = True  # False: the program cannot take a state in the middle of its loop.
         self.rollback, self._is_last_epoch = Rollback(self._runtime), False
         self.start = StepStart()
+        self._model: Any = None
         self._saver: Any = None
         self._meetings: Any = None
         self.doubts, self._messages = Doubts(self._runtime), results.Messages(self._runtime)
@@ -168,11 +169,15 @@ class Steps:
         verdict = self._runtime.go_forward(may_rejoin)
         if self._runtime.is_behind:
             return verdict
-        meetings = self.meetings() if verdict == runtime.STEP and self.source else None
+        # After a loss, the workers meet as soon as a sum finds that their group does not fit.
+        may_meet = self.sharded or not self._meetings or self._runtime.begins_with_meeting
+        meetings = self.meetings() if verdict == runtime.STEP and self.source and may_meet else None
         if meetings and self.sharded:
             self.sharded.begin_step()
-        elif meetings and self._runtime.is_launched:
+        elif meetings and self._runtime.is_launched and self._runtime.begins_with_meeting:
             meetings.meet()
+        elif self._meetings:
+            self._meetings.compiling.look()
         if self.lacks_tensors:
             self._runtime.drop_out("the other workers send the state over a process group; expected the "
                                    "same backend and the same kind of device on all")
@@ -202,7 +207,7 @@ class Steps:
             from ..sharded import private
             private.check()
             from ..sharded.state import ShardedState
-            self.sharded = ShardedState(self._member, self)
+            self.sharded, self._model = ShardedState(self._member, self), None
         return self.sharded
 
     def _adopt_shards(self) -> None:
@@ -243,7 +248,10 @@ class Steps:
         from .._torch.model import Model
         if self.sharded:
             self.sharded.reshard()
-        return Model(self.kept.objects())
+        objects = self.kept.objects()
+        model = self._model if self._model and self._model.is_of(objects) else Model(objects)
+        self._model = None if self.sharded else model  # Sharding frees the tensors that it replaces.
+        return model
 
     @property
     def _loop_variables(self) -> Any:
@@ -679,7 +687,7 @@ class Steps:
         position.epoch_stops = goal.epoch_stops
         self.rollback.unjudged = self._unpack("unjudged") or []
         self._member.step_metrics.pending.clear()
-        self._arrival, self._runtime.is_joining = None, self.lacks_tensors
+        self._arrival, self._runtime.is_joining, self._runtime.is_loading = None, self.lacks_tensors, False
         return is_done
 
     def warn_of_counter(self, loop: Loop) -> None:

@@ -10,7 +10,8 @@ All other numbers have a second vector, which is sent last.
 import functools
 import itertools
 import math
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
+import operator
+from typing import Any, Iterator, List, NamedTuple, Optional, Tuple
 
 import torch
 
@@ -20,35 +21,41 @@ from .._torch import sum_plan, torch_private
 from .deferred_sum import DeferredSum
 from .partial_sums import PartialSums
 from .process_group import Meetings
+from .runs import find_runs
 from .summand import Fill
-from .torch_sum import accumulate, write
+from .torch_sum import RUN_NUMBERS, accumulate, list_gradients, write
 
 BUCKET_BYTES = {"cpu": 4 << 20, "cuda": 25 << 20}  # The exchange of a bucket needs this much memory.
 _LEAST_ROOM = 1 << 16  # numbers, so that a tiny model has a single bucket
 _MOST_ROOMS = 64  # in a vector. Each bucket costs a few grouped calls, and NCCL starts a thread for each.
 _NARROW_BUCKETS = 16  # at least, so that a small model of bfloat16 needs hardly more memory than under DDP
+_RUNS_IN_ROOM = 4  # A bucket waits for the end of a run, and a run's buffer takes memory.
 _PEAK_SPLITS = 2  # Before so many, the optimizer's state is missing in the GPU's peak.
 _CHANGED = -2  # the place of one more flag
 
 
 class _Early(NamedTuple):
-    """A gradient as it was when backward() had made it."""
+    """The gradients of a run as they were when backward() had made them."""
 
-    gradient: torch.Tensor
-    version: int
-    checksum: torch.Tensor  # shows a change through .data, which the version does not
+    gradients: List[torch.Tensor]
+    versions: List[int]
+    checksum: torch.Tensor  # shows a change through .data, which the versions do not
 
 
 class _Lane:
-    """The rooms of one type. `order` has their numbers, as they lie in a vector."""
+    """The rooms of one type. `order` has the numbers of their tensors, as they lie in a vector."""
 
-    def __init__(self, shapes: List[Any], order: List[int], like: torch.Tensor, parts: int) -> None:
-        self.order, self.sums = order, PartialSums(shapes, order, like, parts)
-        self.ends = list(itertools.accumulate(shapes[i].numel() for i in order))
+    def __init__(self, shapes: List[Any], order: List[int], parameters: List[torch.Tensor],
+                 like: torch.Tensor, parts: int) -> None:
+        length = sum(shapes[i].numel() for i in order)
         # The numbers on the device beside the vectors. No lineup needs more.
-        most = max(BUCKET_BYTES[like.device.type] // like.element_size(), self.sums.length // _MOST_ROOMS)
+        most = max(BUCKET_BYTES[like.device.type] // like.element_size(), length // _MOST_ROOMS)
         share = _NARROW_BUCKETS if like.dtype == torch.bfloat16 else 1
-        self.room = min(most, max(self.sums.length // share, _LEAST_ROOM))
+        self.room = min(most, max(length // share, _LEAST_ROOM))
+        most = min(self.room // _RUNS_IN_ROOM, self.room if like.is_cuda else RUN_NUMBERS)
+        self.runs = find_runs(order, shapes, parameters, like, most)
+        self.sums = PartialSums([each.shape for each in self.runs], like, parts)
+        self.ends = list(itertools.accumulate(each.shape.numel() for each in self.runs))
         self.sent = 0  # numbers of the running part
 
 
@@ -62,35 +69,33 @@ class GroupSum(DeferredSum):
         self._fits: Any = None  # what the vectors were made for
         self._sums_bfloat16 = sums_bfloat16
         self._lanes: List[_Lane] = []  # Only the first is sent during backward().
-        self._lane_of: Dict[int, _Lane] = {}  # by the number of a parameter or buffer
         self._share = range(0)
         self._is_eager = hasattr(torch.Tensor, "register_post_accumulate_grad_hook")
         # These are of the running part:
         self._part, self._weight, self._accumulates = 0, 0.0, False
         self._hooks: List[Any] = []
-        self._early: Dict[int, _Early] = {}
-        self._written = 0  # rooms of the first lane, in their order
+        self._early: List[_Early] = []  # of the first runs of the first lane
 
-    def _lay_out(self) -> None:
-        super()._lay_out()
+    def _make_rooms(self) -> None:
         self.length = self._flag_count + self._MORE_FLAGS
         shapes: List[Any] = self._shapes
         count, device = len(self._model.parameters), self._meetings.device
         narrow = {i for i, each in enumerate(self._model.parameters) if each.dtype == torch.bfloat16} \
             if self._sums_bfloat16 and device.type == "cuda" else set()
-        if (shapes, self._dtype, device, narrow) == self._fits:
+        fits = shapes, self._dtype, device, narrow, [each.device for each in self._model.parameters]
+        if fits == self._fits:
             return
-        self._fits = shapes, self._dtype, device, narrow
+        self._fits = fits
         order = [i for i in (*reversed(range(count)), *range(count, len(shapes))) if shapes[i] is not None]
         orders = {torch.bfloat16: [i for i in order if i in narrow],
                   self._dtype: [i for i in order if i not in narrow]}
-        self._lanes = [_Lane(shapes, some, torch.empty(0, dtype=dtype, device=device), self._parts)
+        self._lanes = [_Lane(shapes, some, self._model.parameters, torch.empty(0, dtype=dtype, device=device),
+                             self._parts)
                        for dtype, some in orders.items() if some or not order and dtype == self._dtype]
-        self._lane_of = {i: lane for lane in self._lanes for i in lane.order}
+        self._runs = [run for lane in self._lanes for run in lane.runs]
 
     def _find(self, vector: Vector) -> Tuple[torch.Tensor, List[Any]]:
-        return self._lanes[0].sums.newest, [self._lane_of[i].sums.rooms[i] if i in self._lane_of else None
-                                            for i in range(len(self._shapes))]
+        return self._lanes[0].sums.newest, [room for lane in self._lanes for room in lane.sums.rooms]
 
     # ---- an attempt ------------------------------------------------------------------------------
     def begin_share(self, share: range) -> bool:
@@ -123,39 +128,40 @@ class GroupSum(DeferredSum):
 
     def begin_part(self, weight: float) -> None:
         super().begin_part(weight)
-        self._weight, self._early, self._written = weight, {}, 0
+        self._weight, self._early = weight, []
         usual_vectors = sum_plan.most_nodes(self._parts, self._meetings.most_workers)
         for lane in self._lanes:
             lane.sent = 0
             self._accumulates = lane.sums.begin_part(self._part, self._member.exact,
                                                      usual_vectors if self._splits > _PEAK_SPLITS else 1)
-        parameters, device, lane = self._model.parameters, self._meetings.device, self._lanes[0]
-        if weight and self._is_eager and 0 < self._bucket(lane) < lane.sums.length \
-                and all(each.device == device for each in parameters):
-            self._hooks = [parameters[i].register_post_accumulate_grad_hook(  # type: ignore[attr-defined]
-                functools.partial(self._take_early, i))
-                for i in lane.order if i < len(parameters) and parameters[i].requires_grad]
+        parameters, lane = self._model.parameters, self._lanes[0]
+        # A probe's gradient would pass for one that backward() has made.
+        if weight and self._is_eager and 0 < self._bucket(lane) < lane.sums.length and not self._probes \
+                and self._model.devices == [self._meetings.device]:
+            lasts = [parameters[run.numbers[-1]] for run in lane.runs if run.numbers[-1] < len(parameters)]
+            self._hooks = [each.register_post_accumulate_grad_hook(self._take_early)  # type: ignore
+                           for each in lasts if each.requires_grad]
 
-    def _put(self, i: int, value: Optional[torch.Tensor], factor: float) -> None:
-        sums = self._lane_of[i].sums
+    def _put(self, lane: _Lane, at: int, value: Optional[torch.Tensor], factor: float) -> None:
         if self._accumulates:
-            accumulate(sums.rooms[i], value, factor, max(sums.length // 32, _LEAST_ROOM))
+            accumulate(lane.sums.rooms[at], value, factor, max(lane.sums.length // 32, _LEAST_ROOM))
         else:
-            write(sums.rooms[i], value, factor)
+            write(lane.sums.rooms[at], value, factor)
 
     @torch.no_grad()  # type: ignore[misc]
-    def _take_early(self, i: int, parameter: torch.Tensor) -> None:
-        gradient, lane = parameter.grad, self._lanes[0]
-        if i in self._early or gradient is None:
-            return
-        self._put(i, gradient, self._weight)
-        self._early[i] = _Early(gradient, torch_private.version(gradient), self._checksum(gradient))
-        while self._written < len(lane.order) and lane.order[self._written] in self._early:
-            self._written += 1
-        if self._written:
-            self._send(lane, lane.ends[self._written - 1] // self._bucket(lane) * self._bucket(lane))
+    def _take_early(self, _parameter: torch.Tensor) -> None:
+        """Takes the runs whose gradients are there, up to the first that lacks one."""
+        lane, early = self._lanes[0], self._early
+        while len(early) < len(self._hooks):
+            run = lane.runs[len(early)]
+            gradients = list_gradients(run.pick(self._model.parameters))
+            if any(map(operator.is_, gradients, itertools.repeat(None))):
+                break
+            self._put(lane, len(early), value := run.join(gradients), self._weight)
+            early.append(_Early(gradients, torch_private.versions(gradients), self._checksum(value)))
+            self._send(lane, lane.ends[len(early) - 1] // self._bucket(lane) * self._bucket(lane))
 
-    def _checksum(self, gradient: torch.Tensor) -> torch.Tensor:
+    def _checksum(self, gradient: Any) -> torch.Tensor:
         values = torch_private.values_of(gradient) if gradient.is_sparse else gradient
         return (torch.view_as_real(values) if values.is_complex() else values).sum(dtype=self._dtype)
 
@@ -171,29 +177,31 @@ class GroupSum(DeferredSum):
 
     def _has_changed(self, values: List[Any]) -> Any:
         """Whether a gradient is no longer the one that was written. The answer may be a tensor."""
-        if any(values[i] is not each.gradient or torch_private.version(values[i]) != each.version
-               for i, each in self._early.items()):
+        pairs = list(zip(self._lanes[0].runs, self._early))
+        if not all(all(map(operator.is_, run.pick(values), each.gradients))
+                   and torch_private.versions(each.gradients) == each.versions for run, each in pairs):
             return True
-        old = torch.stack([each.checksum for each in self._early.values()])
-        new = torch.stack([self._checksum(each.gradient) for each in self._early.values()])
+        old = torch.stack([each.checksum for each in self._early])
+        new = torch.stack([self._checksum(run.join(each.gradients)) for run, each in pairs])
         return ((old != new) & ~(old.isnan() & new.isnan())).any()
 
     def _write(self, values: List[Any], factors: List[float]) -> Fill:
         while self._hooks:
             self._hooks.pop().remove()
-        for i in self._lane_of:
-            if i not in self._early:
-                self._put(i, values[i], factors[i])
+        for lane in self._lanes:
+            for at in range(len(self._early) if lane is self._lanes[0] else 0, len(lane.runs)):
+                run = lane.runs[at]
+                self._put(lane, at, run.join(run.pick(values)), factors[run.numbers[0]])
         # The connection may be adding to what was sent, so only the rest of the vector can be read.
         rests = (lane.sums.newest[lane.sent:].sum().to(self._dtype) for lane in self._lanes)
-        checksum = self.fetch(torch.stack([*rests, *(each.checksum for each in self._early.values())]).sum())
+        checksum = self.fetch(torch.stack([*rests, *(each.checksum for each in self._early)]).sum())
         for lane in self._lanes:
             if self._bucket(lane):
                 self._send(lane, lane.sums.length)
             else:
                 lane.sums.fold(lane.room)
         has_changed = self.fetch(bool(self._early) and self._has_changed(values))
-        self._part, self._early = self._part + 1, {}
+        self._part, self._early = self._part + 1, []
 
         def fill(vector: Vector) -> bool:
             self._numbers(vector)[_CHANGED] = float(has_changed)

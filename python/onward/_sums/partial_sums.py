@@ -14,11 +14,11 @@ from .._torch.tree_sum import add_from_anywhere
 
 
 class PartialSums:
-    """A vector has the tensors of `shapes` in the given `order`. The newest node is always on the device."""
+    """A vector has rooms of `shapes`. The newest node is always on the device."""
 
-    def __init__(self, shapes: List[Any], order: List[int], like: torch.Tensor, parts: int) -> None:
-        self._shapes, self._order, self._like, self._parts = shapes, order, like, parts
-        self.length = sum(shapes[i].numel() for i in order)
+    def __init__(self, shapes: List[Any], like: torch.Tensor, parts: int) -> None:
+        self._shapes, self._like, self._parts = shapes, like, parts
+        self.length = sum(each.numel() for each in shapes)
         self.nodes: List[Node] = []
         self._on_device: List[torch.Tensor] = []
         self._on_host: List[torch.Tensor] = []
@@ -32,7 +32,7 @@ class PartialSums:
 
     @property
     def rooms(self) -> List[Any]:
-        """The room of each tensor in the newest vector, or None."""
+        """Those of the newest vector."""
         return self._rooms[id(self.newest)]
 
     def scratch(self, length: int) -> torch.Tensor:
@@ -58,9 +58,8 @@ class PartialSums:
 
     def _grow(self) -> torch.Tensor:
         vector = self._like.new_empty(self.length)
-        rooms = dict(zip(self._order, vector.split([self._shapes[i].numel() for i in self._order] or [0])))
-        self._rooms[id(vector)] = [rooms[i].view(shape) if i in rooms else None
-                                   for i, shape in enumerate(self._shapes)]
+        rooms = vector.split([each.numel() for each in self._shapes] or [0])
+        self._rooms[id(vector)] = [room.view(shape) for room, shape in zip(rooms, self._shapes)]
         self._on_device.append(vector)
         return vector
 

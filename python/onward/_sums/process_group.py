@@ -1,7 +1,7 @@
 """Keeps a process group that fits the lineup, for the loop over task.steps().
 
 A meeting is a round of the library in which each worker tells the others its parts, its GPU, and whether
-it lacks the tensors of the state. Each step begins with one, and one follows each loss.
+it lacks the tensors of the state. One follows each loss, join and move of parts; a quiet step has none.
 
 The group is only used inside a round, before this worker asks for the round's total. So the round ends
 on no worker before the transfer has ended on all. A worker that misses the end of a round has its tensors
@@ -53,7 +53,7 @@ class _Seat(NamedTuple):
 
 def find_device(model: Model, backend: Optional[str]) -> Optional[torch.device]:
     """Where a process group sums the gradients. None: the library sums them."""
-    devices = list(dict.fromkeys(each.device for each in model.parameters))
+    devices = model.devices
     is_on_gpu = len(devices) == 1 and devices[0].type == "cuda"
     if backend == "nccl" and devices and not is_on_gpu:
         raise ValueError(f"backend is \"nccl\", and the parameters are on {', '.join(map(str, devices))}; "
@@ -68,7 +68,7 @@ class Meetings:
 
     def __init__(self, member: Member, state: State) -> None:
         self._member, self._runtime, self._state = member, member.runtime, state
-        self._compiling = Compiling(member.runtime)
+        self.compiling = Compiling(member.runtime)
         self.device = torch.device("cpu")
         self._group: Optional[WatchedGroup] = None
         self.summing: Optional[TreeSum] = None
@@ -94,7 +94,7 @@ class Meetings:
             self._gpu = seeds.mix(*torch_private.name_gpu(device).encode()) >> 11 \
                 if device.type == "cuda" else 0
             self._rail = local_rank.describe_gpu().get("gpu", device.index or 0) if self._gpu else 0
-        self._trained = sum(each.numel() for each in model.parameters if each.requires_grad)
+        self._trained = model.trained_numbers
         return self
 
     @property
@@ -124,7 +124,7 @@ class Meetings:
         """Returns when all workers have the whole state. They have then begun to connect."""
         length = self._member.parts * len(_Seat._fields)
         self.seats = []
-        self._compiling.look()
+        self.compiling.look()
         while not self.seats or any(each.lacks for each in self.seats):
             self._read_seats(list(map(int, self._runtime.sum_over_workers(length, self._take_seat))))
         self.after_meeting()

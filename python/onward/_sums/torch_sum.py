@@ -4,8 +4,10 @@ The vector has the gradients, the changes, and then flags that tell which of the
 of any optimizer and large buffers hardly ever need room in it. They get room once a flag shows that they do.
 """
 import array
+import itertools
 import math
-from typing import Any, Dict, List, Optional, Tuple
+import operator
+from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 import torch
 
@@ -14,11 +16,18 @@ from .._runtime.runtime import Vector
 from .._torch import torch_private
 from .._torch.model import Model
 from .._values.tensor_pieces import pieces
+from .runs import Run, are_dense, find_runs
 from .summand import Fill, Summand
 
 _SMALL = 1 << 16  # elements of a buffer that is cheap to compare and to sum in each part
 _CAREFUL_SPLITS = 4  # so many calls at the beginning make the costly checks
 _MOST_VECTORS = 64
+RUN_NUMBERS = 1 << 16  # at most in a run on the host, so that its buffer stays in the cache
+
+
+def list_gradients(parameters: Sequence[torch.Tensor]) -> List[Any]:
+    """The .grad of each."""
+    return list(map(operator.attrgetter("grad"), parameters))
 
 
 def _real(tensor: torch.Tensor) -> torch.Tensor:
@@ -130,17 +139,20 @@ class TorchSum(Summand):
         self._known: Dict[Tuple[int, str], _Buffer] = {}
         self._buffers: List[_Buffer] = []
         self._shapes: List[Optional[torch.Size]] = []  # of each parameter and buffer; None: it has no room
+        self._runs: List[Run] = []
+        self._roomless: List[int] = []
+        self._laid_out: Any = None  # what decides the shapes
         self._views: Dict[int, Tuple[torch.Tensor, List[Any]]] = {}  # by the id of a vector
         self._held: List[Optional[torch.Tensor]] = []  # the gradients from before split()
         self._probes: List[_Probe] = []
         self._versions: List[int] = []  # of the weights before split()
-        self._splits = 0
+        self._splits, self._is_clear, self._has_held = 0, False, False
         self._dtype = torch.float32
 
     def of(self, model: Model, summed: List[int]) -> "TorchSum":
         """Prepares a call of split(). `summed` is a part of the state, and may grow."""
         self._model, self._summed = model, summed
-        places = [(place, name) for place in map(torch_private.own_buffers, model.modules)
+        places = [(place, name) for place in torch_private.buffer_tables(model.modules)
                   for name, buffer in place.items() if buffer is not None]
         self._known = {(id(place), name): self._known.get((id(place), name)) or _Buffer(place, name)
                        for place, name in places}
@@ -148,7 +160,10 @@ class TorchSum(Summand):
         self._splits += 1
         for i, buffer in enumerate(self._buffers):
             buffer.begin(buffer.tensor.numel() <= _SMALL or ~i in summed or self._splits <= _CAREFUL_SPLITS)
-        self._lay_out()
+        found = model, summed[:], [_real(each.tensor).shape for each in self._buffers]
+        if found != self._laid_out:
+            self._lay_out()
+            self._laid_out = found
         return self
 
     def _lay_out(self) -> None:
@@ -161,24 +176,28 @@ class TorchSum(Summand):
                     for i, each in enumerate(self._buffers)]
         shapes = [None if each is None else _real(each).shape for each in tensors]
         dtype = torch.float64 if is_double else torch.float32
-        if shapes != self._shapes or dtype != self._dtype or not shapes:
-            self._shapes, self._dtype, self._views = shapes, dtype, {}
-            self.kind = runtime.DOUBLE if is_double else runtime.FLOAT
-            self._flag_count = len(shapes) + len(self._model.parameters)
-            self.length = sum(each.numel() for each in shapes if each is not None) + self._flag_count \
-                + self._MORE_FLAGS
+        self._shapes, self._dtype, self.kind = shapes, dtype, runtime.DOUBLE if is_double else runtime.FLOAT
+        self._flag_count = len(shapes) + len(self._model.parameters)
+        self._roomless = [i for i, each in enumerate(shapes) if each is None]
+        self._make_rooms()
+
+    def _make_rooms(self) -> None:
+        shapes: List[Any] = self._shapes
+        order = [i for i, each in enumerate(shapes) if each is not None]
+        self.length = sum(shapes[i].numel() for i in order) + self._flag_count + self._MORE_FLAGS
+        self._runs, self._views = find_runs(order, shapes, self._model.parameters,
+                                            torch.empty(0, dtype=self._dtype, device="cpu"), RUN_NUMBERS), {}
 
     def _find(self, vector: Vector) -> Tuple[torch.Tensor, List[Any]]:
-        """Returns a vector without its flags, and the room of each parameter and buffer in it."""
+        """Returns a vector without its flags, and the room of each run in it."""
         if id(vector) not in self._views:
             if len(self._views) == _MOST_VECTORS:
                 self._views.clear()
             # The tensor keeps the vector alive, so no other object gets its id.
             whole = torch.frombuffer(vector, dtype=self._dtype)[:self.length - self._flag_count
                                                                 - self._MORE_FLAGS]
-            rooms = iter(whole.split([each.numel() for each in self._shapes if each is not None] + [0]))
-            self._views[id(vector)] = whole, [None if each is None else next(rooms).view(each)
-                                              for each in self._shapes]
+            rooms = whole.split([each.shape.numel() for each in self._runs] + [0])
+            self._views[id(vector)] = whole, [room.view(each.shape) for room, each in zip(rooms, self._runs)]
         return self._views[id(vector)]
 
     def _numbers(self, vector: Vector) -> Vector:
@@ -193,16 +212,21 @@ class TorchSum(Summand):
                   for each in self._model.parameters), *(each.tensor for each in self._buffers)]
 
     def begin(self) -> None:
-        self._held = [each.grad for each in self._model.parameters]
+        self._held = list_gradients(self._model.parameters)
+        self._is_clear = all(map(operator.is_, self._held, itertools.repeat(None)))
+        self._has_held = not self._is_clear
         self._clear()
-        self._versions = self._model.count_changes()
+        if self._splits <= _CAREFUL_SPLITS:
+            self._versions = self._model.count_changes()
 
     def _clear(self) -> None:
-        for parameter in self._model.parameters:
+        for parameter in () if self._is_clear else self._model.parameters:
             parameter.grad = None
+        self._is_clear = True
 
     def begin_part(self, weight: float) -> None:
         self._clear()
+        self._is_clear = False
         if self._splits <= _CAREFUL_SPLITS:
             held = {id(each) for each, gradient in zip(self._model.parameters, self._held)
                     if gradient is not None and each.requires_grad}
@@ -232,10 +256,13 @@ class TorchSum(Summand):
             raise RuntimeError("split: a part changed the weights; expected optimizer.step() after that loop")
         parameters = self._model.parameters
         changes = [each.take_change() for each in self._buffers]
-        values = [each.grad for each in parameters]
-        flags = [*(each is not None and not each.is_sparse for each in values),
-                 *(self.fetch(has_changed) for _, has_changed in changes),
-                 *(each is not None and each.is_sparse for each in values)]
+        values = list_gradients(parameters)
+        if are_dense(values):
+            dense, sparse = [1.0] * len(values), [0.0] * len(values)
+        else:
+            dense = [each is not None and not each.is_sparse for each in values]
+            sparse = [each is not None and each.is_sparse for each in values]
+        flags = [*dense, *(self.fetch(has_changed) for _, has_changed in changes), *sparse]
         values += [change for change, _ in changes]
         if not weight:
             values, flags = [None] * len(values), [0] * len(flags)
@@ -249,6 +276,7 @@ class TorchSum(Summand):
 
     def undo_part(self) -> bool:
         """Takes the place of end_part(), as after an exception. Returns whether a buffer had changed."""
+        self._is_clear = False
         self._clear()
         with torch.no_grad():
             return any([each.take_change()[1] for each in self._buffers])
@@ -258,16 +286,15 @@ class TorchSum(Summand):
         def fill(vector: Vector) -> bool:
             whole, rooms = self._find(vector)
             with torch.no_grad():  # As a decorator, it would inspect this function anew for each part.
-                for room, value, factor in zip(rooms, values, factors):
-                    if room is not None:
-                        write(room, value, factor)
+                for room, run in zip(rooms, self._runs):
+                    write(room, run.join(run.pick(values)), factors[run.numbers[0]])
             return math.isfinite(whole.sum())
         return fill
 
     def widen(self, total: Vector) -> bool:
-        flags, count = self._flags(total).tolist(), len(self._model.parameters)
-        lacking = [i if i < count else ~(i - count) for i, shape in enumerate(self._shapes)
-                   if shape is None and (flags[i] or i < count and flags[len(self._shapes) + i])]
+        flags, count = self._flags(total), len(self._model.parameters)
+        lacking = [i if i < count else ~(i - count) for i in self._roomless
+                   if flags[i] or i < count and flags[len(self._shapes) + i]]
         if set(lacking) <= set(self._summed):  # Such a parameter was frozen inside the part.
             return False
         self._summed += lacking
@@ -277,31 +304,53 @@ class TorchSum(Summand):
     @torch.no_grad()  # type: ignore[misc]
     def end(self, total: Vector, weight: float, items: int) -> None:
         rooms, flags, parameters = self._find(total)[1], self._flags(total).tolist(), self._model.parameters
-        for parameter, room, held, is_dense, is_sparse in zip(parameters, rooms, self._held, flags,
-                                                              flags[len(rooms):]):
-            if room is None or not (is_dense or is_sparse):
-                parameter.grad = held
-                continue
-            gradient = _divided(room, weight, parameter)
-            gradient = gradient if is_dense else gradient.to_sparse(1)
-            if held is not None:
-                gradient = gradient + held if held.is_sparse else held.add_(gradient)
-            parameter.grad = gradient
-        for buffer, room, has_changed in zip(self._buffers, rooms[len(parameters):], flags[len(parameters):]):
-            if has_changed:
-                buffer.add(room.double() / items)
+        for i in self._roomless:
+            if i < len(parameters):
+                parameters[i].grad = self._held[i]
+        for room, run in zip(rooms, self._runs):
+            first = run.numbers[0]
+            if first >= len(parameters):
+                if flags[first]:
+                    self._buffers[first - len(parameters)].add(room.double() / items)
+            elif not run.views:
+                self._give(first, room, weight, flags)
+            else:
+                torch.div(room, weight, out=run.flat)
+                gradients = list_gradients(some := run.pick(parameters))
+                if not self._has_held and all(run.pick(flags)) and _can_take(gradients, some):
+                    torch_private.copy_each(gradients, run.views)
+                    continue
+                for i, view in zip(run.numbers, run.views):
+                    self._give(i, view, 1, flags)
         self._held = []
 
+    def _give(self, i: int, total: torch.Tensor, weight: float, flags: List[float]) -> None:
+        """Gives one parameter its gradient."""
+        parameter, held, is_dense = self._model.parameters[i], self._held[i], flags[i]
+        if not is_dense and not flags[len(self._shapes) + i]:
+            parameter.grad = held
+            return
+        gradient = _divided(total, weight, parameter)
+        gradient = gradient if is_dense else gradient.to_sparse(1)
+        if held is not None:
+            gradient = gradient + held if held.is_sparse else held.add_(gradient)
+        parameter.grad = gradient
+
     def drop(self) -> None:
-        self._held = []
+        self._held, self._is_clear = [], False
         self._clear()
+
+
+def _can_take(gradients: Sequence[Any], parameters: Sequence[torch.Tensor]) -> bool:
+    """Whether the memory of the last part's gradients suits the total."""
+    return are_dense(gradients) and not any(map(operator.attrgetter("requires_grad"), gradients)) \
+        and list(map(torch.Tensor.stride, gradients)) == list(map(torch.Tensor.stride, parameters))
 
 
 def _divided(total: torch.Tensor, weight: float, parameter: torch.Tensor) -> torch.Tensor:
     """Returns total / weight with the strides of the parameter, in the memory of the last part's gradient."""
     gradient = parameter.grad
-    if gradient is None or gradient.is_sparse or gradient.requires_grad \
-            or gradient.stride() != parameter.stride():
+    if gradient is None or not _can_take([gradient], [parameter]):
         gradient = torch.empty_like(parameter)
     if gradient.dtype == total.dtype and gradient.device == total.device:
         return torch.div(total, weight, out=gradient)

@@ -24,12 +24,13 @@ class Followers:
     """Lives from step to step."""
 
     def __init__(self) -> None:
+        self._model: Optional[Model] = None
         self._weights: List[torch.Tensor] = []
         self._signs: _Signs = [], []
         self._old: List[torch.Tensor] = []
         self._moved: Optional[List[torch.Tensor]] = None  # the samples that the newest part has left
         self._idle_copies = 0
-        self._has_ever_moved = self._takes_samples = False
+        self._has_ever_moved = self._takes_samples = self._are_cheap = False
 
     def _look(self) -> _Signs:
         rows = [each.detach().reshape(-1)[::each.numel() // _SAMPLES | 1].clone()  # reshape() may copy all.
@@ -44,16 +45,17 @@ class Followers:
 
     def begin(self, model: Model, is_careful: bool) -> None:
         """Is called before the parts. Weights without a copy are sampled only in a careful step."""
-        trained = {id(each): each for each in model.optimized or model.parameters if each.requires_grad}
-        self._weights = [each for each in model.parameters if id(each) not in trained
-                         and type(each) is torch.nn.Parameter and each.numel()
-                         and not each.is_meta and not each.is_sparse]
+        if model is not self._model:
+            trained = {id(each): each for each in model.optimized or model.parameters if each.requires_grad}
+            self._weights = [each for each in model.parameters if id(each) not in trained
+                             and type(each) is torch.nn.Parameter and each.numel()
+                             and not each.is_meta and not each.is_sparse]
+            room = _CHEAP + 2 * sum(each.numel() for each in trained.values()) if self._weights else 0
+            self._model, self._are_cheap = model, sum(each.numel() for each in self._weights) <= room
         self._moved = None
         if not self._weights:
             return
-        room = _CHEAP + 2 * sum(each.numel() for each in trained.values())
-        copies = self._has_ever_moved or (self._idle_copies < _MOST_IDLE_COPIES
-                                          and sum(each.numel() for each in self._weights) <= room)
+        copies = self._has_ever_moved or self._idle_copies < _MOST_IDLE_COPIES and self._are_cheap
         self._takes_samples = copies or is_careful
         signs = self._look()
         if not copies:

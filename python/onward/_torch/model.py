@@ -1,5 +1,7 @@
 """The kept objects of PyTorch, and the state of theirs that no state_dict() has."""
 import contextlib
+import functools
+import operator
 import os
 from typing import Any, Callable, Dict, Iterable, Iterator, List
 
@@ -8,6 +10,7 @@ import torch
 from . import torch_private
 
 _UNSHARDED = (torch.Tensor, torch.nn.Parameter)
+_TRAITS = operator.attrgetter("requires_grad", "dtype", "device", "shape")
 
 
 def use_one_thread() -> None:
@@ -21,7 +24,10 @@ def _unique(values: Iterable[Any]) -> List[Any]:
 
 
 class Model:
-    """All modules, optimizers and parameters among some objects, in the same order on every worker."""
+    """All modules, optimizers and parameters among some objects, in the same order on every worker.
+
+    The same Model serves from step to step while is_of() holds, so callers keep what they derive from it.
+    """
 
     def __init__(self, objects: List[Any]) -> None:
         self.modules = _unique(module for each in objects if isinstance(each, torch.nn.Module)
@@ -36,6 +42,38 @@ class Model:
                            for parameter in torch_private.own_parameters(module)), *tensors])
         self.parameters = _unique([*named, *self.optimized])
         self._loose = self.parameters[len(named):]  # Only an optimizer has these, as of a loss's own head.
+        self._held, self._traits = self._list_held(objects), self._list_traits()
+
+    def _list_held(self, objects: List[Any]) -> List[Any]:
+        held = [each for each in objects if isinstance(each, torch.nn.Module) or hasattr(each, "param_groups")
+                or hasattr(each, "unscale_") or isinstance(each, torch.nn.Parameter)
+                or isinstance(each, torch.Tensor) and each.requires_grad and each.is_leaf]
+        for each in self.optimizers:
+            for group in each.param_groups:
+                held += group["params"]
+        return held + torch_private.list_tables(self.modules)
+
+    def _list_traits(self) -> Any:
+        try:
+            return list(map(_TRAITS, self.parameters))
+        except RuntimeError:  # A lazy parameter has no shape yet.
+            return object()
+
+    def is_of(self, objects: List[Any]) -> bool:
+        """Whether a new Model would have the same objects, and parameters of the same kind."""
+        held = self._list_held(objects)
+        return len(held) == len(self._held) and all(map(operator.is_, held, self._held)) \
+            and self._list_traits() == self._traits
+
+    @functools.cached_property
+    def devices(self) -> List[torch.device]:
+        """Of the parameters."""
+        return list(dict.fromkeys(each.device for each in self.parameters))
+
+    @functools.cached_property
+    def trained_numbers(self) -> int:
+        """In the parameters that need a gradient."""
+        return sum(each.numel() for each in self.parameters if each.requires_grad)
 
     def count_changes(self) -> List[int]:
         """Of each trained weight. An optimizer may also have frozen ones, which a step may move."""
@@ -43,7 +81,7 @@ class Model:
 
     def modes(self) -> List[bool]:
         """Whether each module is in training."""
-        return [each.training for each in self.modules]
+        return list(map(operator.attrgetter("training"), self.modules))
 
     def set_modes(self, modes: List[bool]) -> None:
         """The reverse of modes(). train() would set the modules within, too."""

@@ -5,12 +5,14 @@ _script/data/loaders.py also replaces private methods of the DataLoader's iterat
 import contextlib
 import functools
 import inspect
+import itertools
+import operator
 import os
 import re
 import socket
 import sys
 import weakref
-from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
+from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Tuple
 
 import torch
 import torch.distributed as dist
@@ -69,6 +71,32 @@ def is_unwritten(tensor: torch.Tensor) -> bool:
 def own_parameters(module: torch.nn.Module) -> Iterator[torch.nn.Parameter]:
     """module.parameters(recurse=False), which takes ten times as long."""
     return (each for each in module._parameters.values() if each is not None)
+
+
+def list_tables(modules: List[torch.nn.Module]) -> List[Any]:
+    """The modules and parameters that the modules have as their own. No Python runs for each of them."""
+    tables = itertools.chain.from_iterable(map(operator.attrgetter("_modules", "_parameters"), modules))
+    items = itertools.chain.from_iterable(map(operator.methodcaller("items"), filter(None, tables)))
+    return list(map(operator.itemgetter(1), items))  # A table of TorchScript has no values().
+
+
+def copy_each(targets: Sequence[torch.Tensor], sources: Sequence[torch.Tensor]) -> None:
+    """From PyTorch 2.1 on, a GPU needs one kernel for many tensors."""
+    if hasattr(torch, "_foreach_copy_"):
+        torch._foreach_copy_(targets, sources)
+        return
+    for target, source in zip(targets, sources):
+        target.copy_(source)
+
+
+def versions(tensors: Sequence[torch.Tensor]) -> List[int]:
+    """version() of each."""
+    return list(map(operator.attrgetter("_version"), tensors))
+
+
+def buffer_tables(modules: List[torch.nn.Module]) -> Iterator[Dict[str, Any]]:
+    """own_buffers() of each module that has any."""
+    return filter(None, map(operator.attrgetter("_buffers"), modules))
 
 
 def own_buffers(module: torch.nn.Module) -> Dict[str, Any]:

@@ -52,13 +52,13 @@ def plan(shares: Sequence[range], batches: int, most_heads: int) -> List[Tuple[i
     return moves
 
 
-class _Sight(NamedTuple):
+class Surroundings(NamedTuple):
     """What a batch can read beside the program's variables."""
 
     fields: List[Any]
     fingerprints: List[str]
 
-    def equals(self, other: "_Sight") -> bool:
+    def equals(self, other: "Surroundings") -> bool:
         return self.fingerprints == other.fingerprints and len(self.fields) == len(other.fields) \
             and all(map(operator.is_, self.fields, other.fields))
 
@@ -92,13 +92,13 @@ class SharedBatches(SharedRanks):
     def __init__(self, trainer: pl.Trainer, session: Session, effects: Effects) -> None:
         super().__init__(session)
         self._trainer, self._effects = trainer, effects
-        self._later: Dict[Tuple[int, int], Tuple[Head, _Sight]] = {}  # by step and rank
+        self._later: Dict[Tuple[int, int], Tuple[Head, Surroundings]] = {}  # by step and rank
 
-    def _find_obstacle(self, batch: RankBatch, model: Any) -> str:
-        return super()._find_obstacle(batch, model) or "the batches come from no single DataLoader with " \
+    def find_obstacle(self, batch: RankBatch, model: Any) -> str:
+        return super().find_obstacle(batch, model) or "the batches come from no single DataLoader with " \
             "indices" * (batch.find_later is None)
 
-    def _look(self) -> _Sight:
+    def _look(self) -> Surroundings:
         trainer, model = self._trainer, self._steps.model()
         metrics = {id(inner) for each in self._effects.metrics.values() for inner in each.modules()}
         modules = [each for each in model.modules if id(each) not in metrics]
@@ -108,9 +108,9 @@ class SharedBatches(SharedRanks):
                               for each in (*modules, *others, trainer.datamodule))]
         tensors = [*model.parameters, *(buffer for each in modules for buffer in each.buffers(False)),
                    *(each for group in groups for each in group.values() if isinstance(each, torch.Tensor))]
-        return _Sight([*(value for each in holders for value in each.values()),
-                       *(each.requires_grad for each in model.parameters)],
-                      [fingerprint.compute(each.to_dense()) for each in tensors])
+        return Surroundings([*(value for each in holders for value in each.values()),
+                             *(each.requires_grad for each in model.parameters)],
+                            [fingerprint.compute(each.to_dense()) for each in tensors])
 
     def begin_batch(self, batch: RankBatch, work: Work) -> Optional[Callable[[Any], None]]:
         """Is called before task.split(). The result is that call's `prepare`."""

@@ -72,7 +72,7 @@ class SharedSteps:
             self.manual = ManualStep(self._module, self._task, self.effects, batch, run_part)
             self.manual.lead()
             self.manual = None
-        session.replace_lost_writer()
+        session.replace_lost_writer(self._task.collected)
         return self._replay()
 
     def _share(self, batch: Any, run: Callable[[Any, int], Any]) -> None:
@@ -101,7 +101,7 @@ class SharedSteps:
             record = self._shared.take_record(world.played or 0, piece) or work(piece, 0)
             if not isinstance(_loss_in(record["output"]), torch.Tensor):
                 task.skip()
-            task.collect(record)
+            task.collect(self._session.sign(record))
         self._shared.end()
         self._gradients = take_gradients(parameters)
         add_gradients(parameters, self.held.pop("gradients"))

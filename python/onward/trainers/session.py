@@ -65,7 +65,7 @@ class Session:
         self.trainings = 0  # that have begun
         self._epochs: Any = None
         self._unsaved: Optional[finished.Result] = None  # Gathering shards pays only if a training follows.
-        self._steps_begun = 0
+        self._steps_begun, self._name = 0, os.urandom(8).hex()
         self._shown: Set[str] = {"loss"}
 
     @classmethod
@@ -222,9 +222,17 @@ class Session:
         else:
             self._set_writer(writer.is_chosen)
 
-    def replace_lost_writer(self) -> None:
-        """As follow_lineup(), after a round. All workers must call it."""
-        if self.task.runtime.is_launched and not self.is_arriving:
+    def sign(self, record: Dict[str, Any]) -> Dict[str, Any]:
+        """A record for task.collect() that also tells whether the writer has made it."""
+        return {**record, "writer": self._name * writer.is_chosen}
+
+    def replace_lost_writer(self, records: Sequence[Dict[str, Any]] = ()) -> None:
+        """As follow_lineup(), after a round. All workers must call it.
+
+        If the signed `records` of the newest sum show one writer, the round is not needed.
+        """
+        writers = {each.get("writer", "") for each in records} - {""}
+        if self.task.runtime.is_launched and not self.is_arriving and len(writers) != 1:
             if self.task.runtime.sum_over_workers(1, lambda: [writer.is_chosen]) != [1]:
                 writer.choose(self.task.rank == 0)
         self.follow_lineup()

@@ -123,7 +123,7 @@ class SharedRanks:
         self._running: Optional[Tuple[float, int, int]] = None  # its beginning, batches in a row, and turns
 
     # ---- the choice ------------------------------------------------------------------------------
-    def _find_obstacle(self, batch: RankBatch, model: Any) -> str:
+    def find_obstacle(self, batch: RankBatch, model: Any) -> str:
         devices = {each.device for each in self._parameters}
         if self._steps.sharded:
             return "the state is sharded"
@@ -178,7 +178,7 @@ class SharedRanks:
         self._parameters = [each for each in model.parameters if each.requires_grad]
         self._frozen = [each for each in model.parameters if not each.requires_grad]
         self._generators = list(filter(seeds.is_generator, self._steps.kept.objects()))
-        obstacle, meetings = self._find_obstacle(batch, model), self._steps.meetings(model)
+        obstacle, meetings = self.find_obstacle(batch, model), self._steps.meetings(model)
         seats, worker = self._meet(obstacle, meetings)
         self._pause = max(0, self._pause - 1)
         if obstacle and task.parts % len(seats):

@@ -152,7 +152,7 @@ class RankSteps:
                 (loss, operations, tokens), record = self._play(
                     training_step, model, batches, self._shared.take(world.played or 0), len(batches))
                 task.metric("loss", loss)
-                task.collect({**record, "operations": operations, "tokens": tokens})
+                task.collect(self._session.sign({**record, "operations": operations, "tokens": tokens}))
             self._shared.end()
         records = task.collected
         self._effects.changes.apply_ranks(records)

@@ -202,7 +202,7 @@ class _Shared(private.Trainer):
             return loss
         model.train()
         total = self._sharing.run(training_step, model)
-        self._session.replace_lost_writer()
+        self._session.replace_lost_writer(self._session.task.collected)
         for logs in self._session.task.collected[0]["logs"]:
             _Shared.log(self, logs)
         carried, self._progress.carried_loss = self._progress.carried_loss, 0.0
