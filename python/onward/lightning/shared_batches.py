@@ -71,7 +71,7 @@ def _checksum(piece: Any) -> int:
 def _noting_reads(trainer: pl.Trainer) -> Iterator[List[str]]:
     """The list gets the fields that the program reads, and that may differ from batch to batch."""
     names: List[str] = []
-    kind = type(trainer)
+    kind: Any = type(trainer)
 
     def read(self: Any, name: str) -> Any:
         caller = sys._getframe(1).f_globals.get("__name__", "")
@@ -128,17 +128,18 @@ class SharedBatches(SharedRanks):
         if moves and meeting.turn >= 1:
             self._doubt_turn()
             moves = []
+        worker, meetings = meeting.worker, meeting.meetings
         due = [stint for _, step, stint in moves if step == at]
         self._running = time.monotonic(), max(map(len, meeting.shares)) - bool(due), int(bool(due))
 
         def prepare(playing: Callable[..., Any]) -> None:
             for begin, step, stint in moves:
-                if begin == at and stint.worker == meeting.worker:
+                if begin == at and stint.worker == worker:
                     self._compute_later(batch, step - at, stint.rank, work, playing)
-                elif step == at and stint.worker == meeting.worker:
+                elif step == at and stint.worker == worker:
                     self._release(stint.rank)
             if due:
-                self._pass_on(due, meeting.worker, meeting.meetings)
+                self._pass_on(due, worker, meetings)
 
         return prepare if moves else None
 
