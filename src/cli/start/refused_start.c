@@ -29,7 +29,8 @@ static bool read_record(const char *path, char **bytes, size_t *size)
     return code == ONWARD_OK;
 }
 
-void refused_start_prepare(struct refused_start *start, const struct rundir *rundir)
+void refused_start_prepare(struct refused_start *start, const struct rundir *rundir,
+                           bool has_fixed_ranks)
 {
     char path[PATH_MAX];
     struct run_completion completion;
@@ -37,7 +38,9 @@ void refused_start_prepare(struct refused_start *start, const struct rundir *run
     if (file_join(path, sizeof path, rundir_path(rundir), RUNDIR_REFUSED, NULL) == ONWARD_OK)
         unlink(path);
     rundir_read_completion(rundir, &completion, &is_complete, NULL);
-    bool holds = rundir_read_status(rundir, &start->status, NULL) == ONWARD_OK &&
+    start->keeps_command = has_fixed_ranks;
+    bool holds = !(is_complete && has_fixed_ranks) &&
+                 rundir_read_status(rundir, &start->status, NULL) == ONWARD_OK &&
                  !strcmp(start->status.state, is_complete ? "complete" : "stopped");
     for (int i = 0; i < REFUSED_START_FILES && holds; i++)
         holds = file_join(path, sizeof path, rundir_path(rundir), names[i], NULL) == ONWARD_OK &&
@@ -70,26 +73,19 @@ static int write_records(const struct refused_start *start, const char *run, str
 }
 
 void refused_start_take_back(struct refused_start *start, struct rundir *rundir,
-                             const struct supervise_result *result, bool has_fixed_ranks)
+                             const struct supervise_result *result)
 {
     struct error error;
     struct run_status *status = &start->status;
-    int code = ONWARD_OK;
-    if (has_fixed_ranks) {
-        *status = result->status;
-        strcpy(status->state, "stopped");
-        status->exit_code = EXIT_RESUMABLE;
-    } else {
-        code = write_records(start, rundir_path(rundir), &error);
-    }
+    int code = start->keeps_command ? ONWARD_OK : write_records(start, rundir_path(rundir), &error);
     status->incarnation = result->incarnation;
     if (code == ONWARD_OK)
         code = rundir_write_status(rundir, status, &error);
     if (code != ONWARD_OK)
         say("warning: task %s stays failed: %s", status->task, error.text);
     else
-        say("this start has done no training step, so task %s is %s%s", status->task, status->state,
-            has_fixed_ranks ? "" : " as before, and keeps its earlier command");
+        say("this start has done no training step, so task %s is %s as before%s", status->task,
+            status->state, start->keeps_command ? "" : ", and keeps its earlier command");
 }
 
 void refused_start_clear(struct refused_start *start)

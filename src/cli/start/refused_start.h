@@ -13,23 +13,24 @@ enum { REFUSED_START_FILES = 5 };
  */
 struct refused_start {
     struct run_status status;
+    bool keeps_command;
     struct {
         char *bytes; /* NULL: there was no such file */
         size_t size;
     } files[REFUSED_START_FILES];
 };
 
-/* Call this before the start changes the task. */
-void refused_start_prepare(struct refused_start *start, const struct rundir *rundir);
+/* Call this before the start changes the task. A task with fixed ranks keeps the new command, which
+ * its user may yet accept. Such a task cannot be complete again, since its files have gone back. */
+void refused_start_prepare(struct refused_start *start, const struct rundir *rundir,
+                           bool has_fixed_ranks);
 
 /* Returns whether the start has ended by such a refusal, and can be taken back. */
 bool refused_start_is_due(const struct refused_start *start, const struct rundir *rundir,
                           const struct supervise_result *result);
 
-/* A script's files have gone back to its checkpoint, and its user may yet accept the new command.
- * So a task with fixed ranks keeps that command, and counts as stopped. */
 void refused_start_take_back(struct refused_start *start, struct rundir *rundir,
-                             const struct supervise_result *result, bool has_fixed_ranks);
+                             const struct supervise_result *result);
 
 void refused_start_clear(struct refused_start *start);
 

@@ -307,7 +307,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     ending_tell_faults(options, rundir, incarnation, &result);
     if (refused_start_is_due(&paths->refused, rundir, &result)) {
         same_inputs_close(&paths->same); /* That call may write the inputs. */
-        refused_start_take_back(&paths->refused, rundir, &result, settings.has_fixed_ranks);
+        refused_start_take_back(&paths->refused, rundir, &result);
     }
     return ending_leave_job(options, &paths->succession, rundir, &result, exit_code);
 }
@@ -341,7 +341,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
         return say_error(&error);
     if (!is_successor) {
         next_job_warn(record);
-        refused_start_prepare(&paths->refused, rundir);
+        refused_start_prepare(&paths->refused, rundir, task_record_has_fixed_ranks(record));
     }
     successor_write_charter(&paths->succession, options, record, base, *paths->relay != '\0');
     rundir_name_start(rundir, 1);
