@@ -146,6 +146,7 @@ python_files = \
 	python/onward/_sums/partial_sums.py \
 	python/onward/_sums/process_group.py \
 	python/onward/_sums/pytree_sum.py \
+	python/onward/_sums/runs.py \
 	python/onward/_sums/summand.py \
 	python/onward/_sums/torch_sum.py \
 	python/onward/_sums/watched_group.py \
@@ -227,6 +228,7 @@ python_files = \
 	python/onward/lightning/progress.py \
 	python/onward/lightning/rank_loaders.py \
 	python/onward/lightning/refusals.py \
+	python/onward/lightning/shared_batches.py \
 	python/onward/lightning/steps.py \
 	python/onward/lightning/strategy.py \
 	python/onward/lightning/writing.py \
