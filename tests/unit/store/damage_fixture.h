@@ -10,6 +10,12 @@
 
 enum { MAX_ARRAYS = 3, FILES = 16, SEEDS = 10, MAX_FILE_BYTES = 1 << 20 };
 
+/* HDF5 1.10 leaks 56 bytes in H5O_protect if the read of a damaged header fails. */
+__attribute__((visibility("default"))) const char *__lsan_default_suppressions(void)
+{
+    return "leak:libhdf5\n";
+}
+
 /* Of step 10 and of step 20. */
 static struct checkpoint_array written[2][MAX_ARRAYS];
 static uint32_t array_count;
